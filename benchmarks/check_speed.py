@@ -63,7 +63,7 @@ def bytes_a_message() -> float:
     for count in range(1, 1_000_001):
         sent.put(count * 0x9E3779B97F4A7C15, 1)
         if count > 2_000:
-            most = max(most, sent.size_bytes() / count)
+            most = max(most, sent.count_bytes() / count)
     return most
 
 

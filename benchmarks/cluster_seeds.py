@@ -12,9 +12,9 @@ from typing import NamedTuple
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.workers.processes import make_local_executor
 
 
 class Seed(NamedTuple):
@@ -28,7 +28,7 @@ class Seed(NamedTuple):
 def run(number: int) -> Seed:
     """Simulate a cluster."""
     begun = time.process_time()
-    outcome = run_into(plan_of(seed=number, faults=["all"]), Limits(), None)
+    outcome = run_into(make_cluster_plan(seed=number, faults=["all"]), Limits(), None)
     return Seed(number, outcome, time.process_time() - begun)
 
 
@@ -36,7 +36,7 @@ def main() -> int:
     """Returns the exit code: 1 if a seed has failed."""
     first, last = (int(each) for each in (*sys.argv[1:3], *("1", "20")[len(sys.argv) - 1 :]))
     failed, seconds = 0, 0.0
-    for seed in processes(available_processors()).over(run, range(first, last + 1), lambda: None):
+    for seed in make_local_executor(available_processors()).map_unordered(run, range(first, last + 1), lambda: None):
         seconds += seed.seconds
         if seed.outcome.verdict is not Verdict.HOLDS:
             failed += 1

@@ -12,7 +12,7 @@ import sys
 from collections import Counter
 from collections.abc import Collection
 
-from kubeproof.conformance.conform.campaign import Subject
+from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS, Component
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators.options import Options
@@ -24,7 +24,7 @@ from kubeproof.conformance.run.verdict import Verdict
 def measure_plan(component: Component, plan: str) -> Counter[str]:
     """Run the campaign of a plan, print its figures, and return them."""
     before = sum(os.times()[:4])
-    result = check_component(plan, Subject(component, (component.executable,)), Options(), Limits())
+    result = check_component(plan, ComponentUnderTest(component, (component.executable,)), Options(), Limits())
     figures = Counter(seconds=round(sum(os.times()[:4]) - before), failures=int(result.verdict is not Verdict.HOLDS))
     details = result.get_details(ComponentDetails)
     for row in details.table:

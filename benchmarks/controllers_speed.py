@@ -15,7 +15,7 @@ from functools import partial
 from itertools import cycle
 from random import Random
 
-from kubeproof.conformance.serve.components import control_plane
+from kubeproof.conformance.serve.components import assemble_control_plane
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.impl.client.controller import Controller, Watched, Work
@@ -53,17 +53,17 @@ def measure(deployments: int, *, with_scheduler: bool = False) -> float:
     """The processor time until all pods run, in seconds."""
     cluster, nodes = Cluster(), deployments * REPLICAS // PODS_PER_NODE + 1
     cluster.writes = deque(maxlen=0)
-    for number, start in enumerate(control_plane(nodes, Random(0))):
+    for number, start in enumerate(assemble_control_plane(nodes, Random(0))):
         if with_scheduler or getattr(start, "func", None) is not SchedulerProcess:
             cluster.start(str(number), start)
     if not with_scheduler:
         cluster.start("binder", partial(ControllerManager, (binder(nodes),)))
-    cluster.rest(0, 30)
+    cluster.run_until_quiet(0, 30)
     assert cluster.send(get(NODES.everywhere)).body["items"]
     begin = time.process_time()
     for number in range(deployments):
         assert cluster.send(create(DEPLOYMENTS.path("default"), deployment(number))).code == 201
-    cluster.rest(0, 60)
+    cluster.run_until_quiet(0, 60)
     seconds = time.process_time() - begin
     pods = cluster.send(get(PODS.everywhere)).body["items"]
     running = sum(each["status"]["phase"] == "Running" for each in pods)

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from kubeproof.conformance.explore.compiled.compiling import machine_code
+from kubeproof.conformance.explore.compiled.compiling import force_machine_code
 from kubeproof.conformance.explore.distributed.search import DistributedExploration
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
@@ -45,7 +45,7 @@ def measured(clock: Callable[[], float], exploration: Exploration) -> tuple[int,
     return states, (clock() - begun) / states * 1e6
 
 
-@machine_code()
+@force_machine_code()
 def main() -> None:
     """Measure all scenarios."""
     DistributedExploration(load("register").model(), Limits(), partial(InThisProcess, 2), 2).search()  # compiles

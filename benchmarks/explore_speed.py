@@ -16,13 +16,13 @@ import time
 from collections.abc import Callable
 
 from benchmarks import ongardie_raft
-from kubeproof.conformance.explore.compiled.compiling import machine_code
+from kubeproof.conformance.explore.compiled.compiling import force_machine_code
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits, resident_mb
 from kubeproof.conformance.scenarios.explore import How, explore
-from kubeproof.conformance.scenarios.scenario import GROUPS, shipped
+from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped
 from kubeproof.conformance.systems.examples import two_phase_commit
 from kubeproof.conformance.systems.raft import model as raft
 
@@ -52,7 +52,7 @@ def measure(model: Model, threads: int) -> tuple[float, str]:
     )
 
 
-@machine_code()
+@force_machine_code()
 def speed() -> None:
     """Print one line a model and number of threads."""
     Exploration(raft.model(2, terms=1, messages=2), Limits()).run()  # compiles
@@ -64,7 +64,7 @@ def speed() -> None:
 def scenarios() -> None:
     """Print one line a scenario."""
     for group in GROUPS:
-        for path in shipped(group):
+        for path in list_shipped(group):
             result = explore(path.stem, (), Limits(), How(threads=2))
             details = result.get_details(ExplorationDetails)
             figures = f"{details.distinct:>12,} states {details.local_steps:>8,} local steps {details.local_step_seconds:>7} s"

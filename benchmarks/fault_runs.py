@@ -23,7 +23,7 @@ from typing import NamedTuple
 import kubeproof
 from kubeproof.conformance.library.outcomes import Checked
 from kubeproof.conformance.recorders import RECORDERS
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.cache import locate_cache_folder
 
 COMPILERS = {"hashicorp-raft": "go", "tikv-raft": "cargo", "openraft": "cargo"}
 NODE = re.compile(r'"node":"?(\w+)')
@@ -44,7 +44,7 @@ def build(library: str, folder: Path) -> list[str]:
     if library == "hashicorp-raft":
         subprocess.run(["go", "test", "-mod=readonly", "-vet=off", "-c", "-o", folder / "faults"], cwd=sources, check=True)
         return [str(folder / "faults"), "-test.run=TestFaultRuns"]
-    target = Path(os.environ.get("CARGO_TARGET_DIR") or cache_folder() / "fault_runs").absolute()
+    target = Path(os.environ.get("CARGO_TARGET_DIR") or locate_cache_folder() / "fault_runs").absolute()
     example = f"{sources.name}_faults"
     options = ["--quiet", "--locked", "--config", "profile.dev.debug=false", "--target-dir", str(target)]
     if library == "openraft":

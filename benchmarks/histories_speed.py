@@ -23,12 +23,12 @@ from pathlib import Path
 from benchmarks.etcd_report import MISTAKES, write_report
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.histories.frontier import OutOfSteps, search
-from kubeproof.conformance.histories.history import History, partitioned
+from kubeproof.conformance.histories.history import History, partition_history
 from kubeproof.conformance.histories.judge import FIRST_STEPS
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.etcd.histories.long import judge_long
-from kubeproof.conformance.systems.jepsen.entries import edn_entries, logged_entries, model_of, operations_of
+from kubeproof.conformance.systems.etcd.histories.long import check_long_report
+from kubeproof.conformance.systems.jepsen.entries import choose_model, pair_operations, read_edn_entries, read_log_entries
 
 ROUNDS = 3
 SIZES = (10_000, 100_000, 1_000_000)
@@ -41,17 +41,17 @@ def histories(folder: Path) -> Iterator[tuple[str, History, Model]]:
     """The histories of a folder, read."""
     for path in sorted(folder.glob("*.log")) + sorted(folder.glob("*.txt")):
         text = path.read_text()
-        read = logged_entries if path.suffix == ".log" else edn_entries
+        read = read_log_entries if path.suffix == ".log" else read_edn_entries
         if text:
             entries = list(read(str(path), text))
-            history = operations_of(str(path), entries)
-            yield path.name, history, model_of(str(path), history, entries)
+            history = pair_operations(str(path), entries)
+            yield path.name, history, choose_model(str(path), history, entries)
 
 
 def judge(model: Model, history: History) -> None:
     """Search all parts, until one has no legal order."""
     steps = FIRST_STEPS
-    parts = partitioned(history, model.partition)
+    parts = partition_history(history, model.partition)
     while parts:
         waiting = []
         for part in parts:
@@ -116,7 +116,7 @@ def main() -> None:
             subprocess.run([arguments.porcupine, folder], check=True)
     with tempfile.TemporaryDirectory() as report:
         write_report(Path(report), 100)
-        judge_long(Path(report), Limits(), least=0)  # compiles
+        check_long_report(Path(report), Limits(), least=0)  # compiles
     for count in arguments.operations:
         measure(count)
         for mistake in MISTAKES if arguments.mistakes else ():

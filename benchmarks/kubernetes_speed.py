@@ -21,9 +21,9 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.ndjson import text_blocks
+from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 
 LENGTHS = (100_000, 1_000_000)
 ROUNDS = 3
@@ -166,7 +166,7 @@ def measure_cost_of_rules(path: Path) -> float:
     best = {True: float("inf"), False: float("inf")}
     for has_rules in (True, False) * ROUNDS:
         begun = time.process_time()
-        judge_recordings([Recording(str(path), text_blocks(str(path), Limits()))], Limits(), rules=None if has_rules else [])
+        check_recordings([Recording(str(path), read_chunks(str(path), Limits()))], Limits(), rules=None if has_rules else [])
         best[has_rules] = min(best[has_rules], time.process_time() - begun)
     return best[True] / best[False]
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import sys
 
-from kubeproof.conformance.nodes.catalogue import REFERENCE, not_installed
+from kubeproof.conformance.nodes.catalogue import REFERENCE, explain_not_installed
 from kubeproof.conformance.nodes.etcd_raft_go import PROGRAM
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
@@ -37,7 +37,7 @@ def line(result: Result) -> str:
 def speed() -> None:
     """A line for each scenario and node."""
     for node in (REFERENCE, PROGRAM):
-        if missing := not_installed(node):
+        if missing := explain_not_installed(node):
             print(f"skipped: {missing}")
             continue
         for name in SMALL:

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.compiled.compiling import machine_code
+from kubeproof.conformance.explore.compiled.compiling import force_machine_code
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import DROP, Event, Local, Message, Model, Property, Step, Symmetry
 from kubeproof.conformance.run.limits import Limits
@@ -276,7 +276,7 @@ def model(term_max: int = 2, log_max: int = 2, *, symmetry: bool = False) -> Mod
     )
 
 
-@machine_code()
+@force_machine_code()
 def main() -> None:
     """Explore once, and print the counts and the processor seconds: of start and compilation, and of the exploration."""
     parser = argparse.ArgumentParser(description=__doc__)

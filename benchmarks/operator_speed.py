@@ -108,7 +108,7 @@ def alarms(file: str, command: Sequence[str], options: Options, count: int) -> i
     oracles, found, done, repeated = Oracles(plan.steps, campaign.reference), 0, 0, 0
     for tries in range(1, TRIES + 1):
         tasks, tests = [Task(test, campaign.reference) for test in tests], []
-        for outcome in Processes(campaign.jobs).over(tester, tasks, limits.check):
+        for outcome in Processes(campaign.jobs).map_unordered(tester, tasks, limits.check):
             if is_starved(outcome.record) and tries < TRIES:
                 tests.append(outcome.record.test)
                 repeated += 1

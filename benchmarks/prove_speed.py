@@ -10,16 +10,16 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 
-from kubeproof.conformance.catalogue import map_of
+from kubeproof.conformance.catalogue import load_first_mapping
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.proofs.mutants import judge_mutants
+from kubeproof.conformance.proofs.mutants import check_shipped_mutants
 from kubeproof.conformance.proofs.prove import load_hints, prove
-from kubeproof.conformance.proofs.work import How
+from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.refine import refine
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.workers.processes import make_local_executor
 
 CONSENSUS_AND_ELECTION = ("raft", "membership", "reads", "lease_reads", "election")
 STORE = ("mvcc", "watch", "lease", "backup")
@@ -34,11 +34,13 @@ def timed(what: str, results: Callable[[], Iterable[Result]]) -> None:
 
 
 def measure_proofs(names: tuple[str, ...]) -> None:
-    executor = processes(available_processors())
+    executor = make_local_executor(available_processors())
     title = ", ".join(names)
-    timed(f"{title} with hints", lambda: prove(names, None, How(executor, load_hints(names)), Limits()))
-    timed(f"{title} from scratch", lambda: prove(names, None, How(executor), Limits()))
-    timed(f"{title} mutants and guards", lambda: judge_mutants(names, How(executor, load_hints(names)), Limits()))
+    timed(f"{title} with hints", lambda: prove(names, None, ProofOptions(executor, load_hints(names)), Limits()))
+    timed(f"{title} from scratch", lambda: prove(names, None, ProofOptions(executor), Limits()))
+    timed(
+        f"{title} mutants and guards", lambda: check_shipped_mutants(names, ProofOptions(executor, load_hints(names)), Limits())
+    )
 
 
 def measure_refinement(name: str) -> None:
@@ -50,7 +52,7 @@ def measure_refinement(name: str) -> None:
     explored_s = time.process_time() - begun
     for spec in scenario.refines:
         begun = time.process_time()
-        found = refine(map_of(spec), model, exploration.taken_steps())
+        found = refine(load_first_mapping(spec), model, exploration.taken_steps())
         judged_s = time.process_time() - begun
         print(f"{name} as {spec}: {found.judged:,} local steps judged in {judged_s:.1f} s, explored in {explored_s:.1f} s")
 

@@ -27,8 +27,8 @@ from urllib.parse import urlsplit
 
 import yaml
 
-from kubeproof.conformance.record.etcd.server import environment, free_ports
-from kubeproof.conformance.serve.credentials import certificate, write_kubeconfig
+from kubeproof.conformance.record.etcd.server import find_free_ports, make_etcd_environment
+from kubeproof.conformance.serve.credentials import generate_certificate, write_kubeconfig
 from kubeproof.conformance.serve.manifests import read_manifests
 
 ROUNDS = 3
@@ -56,7 +56,7 @@ def cost_of(*processes: subprocess.Popen[bytes]) -> Cost:
 
 @contextmanager
 def started(*command: str | Path, stdout: int = subprocess.DEVNULL) -> Iterator[subprocess.Popen[bytes]]:
-    with subprocess.Popen(command, stdout=stdout, stderr=subprocess.DEVNULL, env=environment()) as process:
+    with subprocess.Popen(command, stdout=stdout, stderr=subprocess.DEVNULL, env=make_etcd_environment()) as process:
         try:
             yield process
         finally:
@@ -96,8 +96,8 @@ def reference(folder: Path, paths: Sequence[str], definitions: Sequence[Any]) ->
 
 
 def real(folder: Path, definitions: Sequence[Any]) -> Cost:
-    client, peer, port = free_ports(3)
-    identity, token, kubeconfig = certificate("127.0.0.1", datetime.now(UTC)), token_hex(16), folder / "real"
+    client, peer, port = find_free_ports(3)
+    identity, token, kubeconfig = generate_certificate("127.0.0.1", datetime.now(UTC)), token_hex(16), folder / "real"
     for name, content in (
         ("crt", identity.certificate),
         ("key", identity.key),

@@ -173,53 +173,53 @@ OF_KUBERNETES = tuple(name for name, model in MODELS.items() if model.startswith
 SIMULATIONS = {subject.name: subject.simulation for subject in SUBJECTS if subject.simulation is not None}
 
 
-def model_of(name: str) -> Callable[..., Model]:
+def load_model_factory(name: str) -> Callable[..., Model]:
     """Return the function that builds the model of a system in MODELS."""
-    model: Callable[..., Model] = _named(MODELS[name])
+    model: Callable[..., Model] = _import_object(MODELS[name])
     return model
 
 
-def map_of(specification: str) -> RefinementMap:
+def load_first_mapping(specification: str) -> RefinementMap:
     """Return the first refinement mapping of a specification in MAPS."""
-    mapping: RefinementMap = _named(MAPS[specification])
+    mapping: RefinementMap = _import_object(MAPS[specification])
     return mapping
 
 
-def maps_of(specification: str) -> Iterator[RefinementMap]:
+def load_mappings(specification: str) -> Iterator[RefinementMap]:
     """Yield the refinement mappings of a specification, one for each subject that has one."""
-    return (_named(subject.maps[specification]) for subject in SUBJECTS if specification in subject.maps)
+    return (_import_object(subject.maps[specification]) for subject in SUBJECTS if specification in subject.maps)
 
 
 @cache
-def formats() -> tuple[AnyFormat, ...]:
+def load_formats() -> tuple[AnyFormat, ...]:
     """Return the trace formats of all systems."""
-    return tuple([row for subject in SUBJECTS if subject.formats is not None for row in _named(subject.formats)])
+    return tuple([row for subject in SUBJECTS if subject.formats is not None for row in _import_object(subject.formats)])
 
 
-def simulation_of(name: str) -> Any:
+def load_simulation(name: str) -> Any:
     """Return the package that simulates a system in SIMULATIONS."""
     return import_module(f"kubeproof.{SIMULATIONS[name]}")
 
 
 @cache
-def known_bugs() -> dict[str, Bug]:
+def load_known_bugs() -> dict[str, Bug]:
     """Return every documented bug that can be injected, by its name, which is unique across systems."""
     modules = [module for subject in SUBJECTS for module in subject.bugs]
-    return {name: bug for module in modules for name, bug in _named(f"{module}:KNOWN_BUGS").items()}
+    return {name: bug for module in modules for name, bug in _import_object(f"{module}:KNOWN_BUGS").items()}
 
 
-def subject_of_bug(name: str) -> str | None:
+def find_system_of_bug(name: str) -> str | None:
     """Return the name of the system that declares this bug, if one does."""
-    return next((each.name for each in SUBJECTS for module in each.bugs if name in _named(f"{module}:KNOWN_BUGS")), None)
+    return next((each.name for each in SUBJECTS for module in each.bugs if name in _import_object(f"{module}:KNOWN_BUGS")), None)
 
 
-def module_file(name: str) -> Path:
+def locate_model_file(name: str) -> Path:
     """Return the file that defines the model of a system."""
     module = import_module(f"kubeproof.{MODELS[name].partition(':')[0]}")
     assert module.__file__ is not None
     return Path(module.__file__)
 
 
-def _named(code: str) -> Any:
+def _import_object(code: str) -> Any:
     module, _, name = code.partition(":")
     return getattr(import_module(f"kubeproof.{module}"), name)

@@ -54,9 +54,9 @@ def _reset_signals() -> None:
 @pytest.fixture(scope="session")
 def compiled_search() -> None:
     """Compile the search, for tests that compare what programs print: the first to compile it says so."""
-    from kubeproof.conformance.explore.compiled.compiling import machine_code
+    from kubeproof.conformance.explore.compiled.compiling import force_machine_code
     from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.scenarios.explore import explore
 
-    with machine_code():
+    with force_machine_code():
         explore("two-phase-commit", (), Limits())

@@ -26,7 +26,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kubeproof.conformance.nodes.catalogue import not_installed
+from kubeproof.conformance.nodes.catalogue import explain_not_installed
 from tests import commands
 from tests.timing import TIMEOUT_S
 
@@ -76,7 +76,7 @@ def test_example(example: Example, tmp_path: Path) -> None:
     if "record etcd" in example.command and shutil.which("etcd") is None:
         pytest.skip("no etcd is installed")
     for node in re.findall(r"--node (\S+)", example.command):
-        if why := not_installed(node):
+        if why := explain_not_installed(node):
             pytest.skip(why)
     run(example, ROOT, environment(tmp_path))
 

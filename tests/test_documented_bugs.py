@@ -13,9 +13,9 @@ BUGS = track_record.load_bugs()
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # PySyncObj's journal leaves a file open.
 @pytest.mark.parametrize("id_", BUGS)
 def test_a_bug_is_found_with_a_silent_control(id_, tmp_path, monkeypatch):
-    if reason := track_record.left_out(BUGS[id_]):
+    if reason := track_record.find_skip_reason(BUGS[id_]):
         pytest.skip(reason)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    result = track_record.judge(id_, Limits())
+    result = track_record.check_bug(id_, Limits())
     assert (result.verdict, result.message) == ("holds", "")
-    assert BUGS[id_].pinned() in (None, result.details["states"])
+    assert BUGS[id_].get_pinned_count() in (None, result.details["states"])

@@ -17,13 +17,13 @@ from msgspec import json
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.conversation import OBSERVE, Conversation
-from kubeproof.conformance.nodes.options import every_option
-from kubeproof.conformance.nodes.outcome import Cause, Reached, asked
+from kubeproof.conformance.nodes.options import collect_all_options
+from kubeproof.conformance.nodes.outcome import Cause, Reached, encode_call
 from kubeproof.conformance.nodes.protocol import SENDS_MAX
 from kubeproof.conformance.nodes.random_walks import WalkingCluster
 from kubeproof.conformance.nodes.recorded_steps import INIT, Header, Step, digest
-from kubeproof.conformance.nodes.translation import sent
-from kubeproof.conformance.scenarios.compare import program
+from kubeproof.conformance.nodes.translation import convert_sent
+from kubeproof.conformance.scenarios.compare import make_compared_node
 from kubeproof.conformance.scenarios.verify import REAL
 from kubeproof.conformance.systems.raft.model.client import READ
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, ELECTION_TIMEOUT, FORGET_LEADER, RESTART, TRANSFER, Members
@@ -123,7 +123,7 @@ def walks(setup: Setup, random: Random) -> Iterator[Walker]:
         cluster = WalkingCluster(setup, walkers, random, rare)
         partitioned = [random.choice((0, 0, *setup.ids)) for _ in range(0, LENGTH, PARTITION)]
         for step in range(LENGTH):
-            number, cause = cluster.next()
+            number, cause = cluster.choose_step()
             if (sends := walkers[number - 1].take(cause)) is None:
                 break
             cluster.in_flight += [each for each in sends if partitioned[step // PARTITION] not in (number, each.to + 1)]
@@ -146,12 +146,18 @@ def chosen(walkers: Sequence[Walker]) -> Iterator[tuple[int, list[Cause]]]:
 
 def recorded(conversation: Conversation, number: int, causes: Sequence[Cause]) -> Iterator[Step]:
     """Yield the steps that a member of the library takes."""
-    line, observation = conversation.ask([conversation.init(number), OBSERVE])
-    conversation.begun(line)
-    yield Step(INIT, number, digest=digest(Reached(conversation.told(observation), ())))
+    line, observation = conversation.exchange([conversation.encode_init(number), OBSERVE])
+    conversation.check_init_response(line)
+    yield Step(INIT, number, digest=digest(Reached(conversation.decode_observation(observation), ())))
     for cause in causes:
-        line, observation = conversation.ask([asked(cause), OBSERVE])
-        yield Step.of(cause, Reached(conversation.told(observation), tuple(map(sent, conversation.stepped(line).sends))))
+        line, observation = conversation.exchange([encode_call(cause), OBSERVE])
+        yield Step.of(
+            cause,
+            Reached(
+                conversation.decode_observation(observation),
+                tuple(map(convert_sent, conversation.decode_step_response(line).sends)),
+            ),
+        )
 
 
 def main() -> None:
@@ -159,8 +165,8 @@ def main() -> None:
     for name, own in SETUPS.items():
         fields: dict[str, Any] = {**_USUAL, **own}
         setup = Setup(**fields)
-        with program("etcd-raft", setup, {**every_option(setup), "keeps_states": False}) as child:
-            conversation = child.anew()
+        with make_compared_node("etcd-raft", setup, {**collect_all_options(setup), "keeps_states": False}) as child:
+            conversation = child.start_conversation()
             try:
                 histories = chosen([*walks(setup, Random(name))])
                 steps = [step for history in histories for step in recorded(conversation, *history)]

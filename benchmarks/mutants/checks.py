@@ -8,11 +8,11 @@ from pathlib import Path
 
 from benchmarks.mutants.coverage import EXPLORE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import checked
+from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios import verify
 from kubeproof.conformance.scenarios.explore import NOT_AS_PINNED, NOT_WITNESSED
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 
@@ -26,13 +26,13 @@ def checks() -> Mapping[str, Callable[[], str]]:
     judges: dict[str, Callable[[Limits], Result]] = {
         **{
             f"check/{path.parent.name}/{path.name}": partial(verify.replay_recording, path)
-            for path in verify.recordings(verify.REAL)
+            for path in verify.list_real_traces(verify.REAL)
         },
         **{f"interaction/{path.name}": partial(run_file, str(path)) for path in interactions},
         **{f"simulate/raft/{seed}": partial(simulate_varied, seed) for seed in range(1, SEEDS + 1)},
-        **{f"simulate/{name}": partial(verify.simulated_system, name) for name in verify.SIMULATED},
+        **{f"simulate/{name}": partial(verify.simulate_system, name) for name in verify.SIMULATED},
     }
-    explorations = {f"{EXPLORE}/{path.stem.partition('-')[0]}/{path.stem}": partial(_explored, path) for path in shipped()}
+    explorations = {f"{EXPLORE}/{path.stem.partition('-')[0]}/{path.stem}": partial(_explored, path) for path in list_shipped()}
     return {name: partial(_violation, judge) for name, judge in judges.items()} | explorations
 
 
@@ -47,5 +47,7 @@ def _explored(path: Path) -> str:
     if result.verdict is not Verdict.VIOLATED or scenario.expected is Verdict.VIOLATED:
         return ""
     if result.property in (NOT_AS_PINNED, NOT_WITNESSED):
-        return next((f"refinement of {name}" for name in scenario.refines if checked(result).get(name) == Verdict.VIOLATED), "")
+        return next(
+            (f"refinement of {name}" for name in scenario.refines if list_checked(result).get(name) == Verdict.VIOLATED), ""
+        )
     return result.property or ""

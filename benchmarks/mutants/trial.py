@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
 from benchmarks.mutants.mutations import Mutation, import_mutated
-from kubeproof.conformance.run.collector import collecting_seldom
+from kubeproof.conformance.run.collector import throttle_collector
 
 SLOWER, GRACE_S = 3, 5
 """A check is given up when it takes so many times as long as without the mutation, and so much more to load the search."""
@@ -95,7 +95,7 @@ def _in_child(
     except ValueError as error:
         parent.send(Outcome(Fate.UNDECIDED, str(error)))
     else:
-        with collecting_seldom():  # as `verify` does
+        with throttle_collector():  # as `verify` does
             parent.send(_first_finding(load, chosen, seconds))
 
 

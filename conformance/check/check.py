@@ -18,8 +18,8 @@ from typing import Any
 
 from msgspec import UNSET
 
-from kubeproof.conformance.catalogue import formats
-from kubeproof.conformance.check.skipped import skipped_in
+from kubeproof.conformance.catalogue import load_formats
+from kubeproof.conformance.check.skipped import list_skipped_files
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.format import (
@@ -29,18 +29,18 @@ from kubeproof.conformance.run.format import (
     FolderFormat,
     Format,
     Incomplete,
-    Judged,
     OfRelease,
-    Opened,
+    OpenedTrace,
+    PartialChecker,
     Recording,
     Rejected,
-    Selective,
+    TraceVerdicts,
     WholeFormat,
 )
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.ndjson import line_ends, read_blocks, text_blocks, whole_lines
-from kubeproof.conformance.run.properties import judged_as, substantiated
+from kubeproof.conformance.run.log_lines import list_unwrappings
+from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines, read_blocks, read_chunks
+from kubeproof.conformance.run.properties import record_verdicts, reject_vacuous_pass
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -55,7 +55,7 @@ SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
 
-Open = Callable[[], Opened | Judged]
+Open = Callable[[], OpenedTrace | TraceVerdicts]
 """Opens a trace for a streaming check, or checks it as a whole."""
 
 
@@ -88,28 +88,28 @@ def check_file(
                 raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {folder.name}")
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
-            keywords = _keywords(path, folder, invariants, cache_lag_s, scheduler_profiles, jobs)
-            return folder.name, partial(_judge_folder, folder, Path(path), limits, keywords)
+            keywords = _select_options(path, folder, invariants, cache_lag_s, scheduler_profiles, jobs)
+            return folder.name, partial(_check_folder, folder, Path(path), limits, keywords)
         row, first, blocks = _recognise(path, format_, limits)
-        keywords = _keywords(path, row, invariants, cache_lag_s, scheduler_profiles, jobs)
+        keywords = _select_options(path, row, invariants, cache_lag_s, scheduler_profiles, jobs)
         if release is not None:
             row = _with_release(path, row, release)
         if rules is not None:
-            row = _with_rules(path, row, rules)
+            row = _choose_rules(path, row, rules)
         if isinstance(row, WholeFormat):
-            chosen = row if model is None else _with_model(path, row, model)
+            chosen = row if model is None else _choose_model(path, row, model)
             return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
-        return row.name, lambda: _opened(row._replace(open=partial(row.open, **keywords)), path, first, blocks, limits)
+        return row.name, lambda: _open_trace(row._replace(open=partial(row.open, **keywords)), path, first, blocks, limits)
 
     return _check(path, format_, detect, limits, all_violations=all_violations)
 
 
-def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> Judged:
+def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> TraceVerdicts:
     judged = row.judge(folder, limits, **keywords)
-    return judged._replace(details=judged.details | CheckDetails(skipped_files=skipped_in(folder, judged.files)))
+    return judged._replace(details=judged.details | CheckDetails(skipped_files=list_skipped_files(folder, judged.files)))
 
 
-def _keywords(
+def _select_options(
     path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None, profiles: Sequence[str], jobs: int
 ) -> dict[str, Any]:
     """Return the options that a format takes, as keyword arguments. Raises InvalidInput if the user has set another one."""
@@ -125,7 +125,7 @@ def _keywords(
     return {}
 
 
-def _with_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
+def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
     if row.with_model is None:
         raise InvalidInput(path, None, f"expected a client history with --model, got {row.name}")
     return row.with_model(model)
@@ -138,15 +138,15 @@ def _with_release(path: str, row: Format | WholeFormat, release: Release) -> For
     return row._replace(open=partial(row.open, **keywords), remark=partial(row.remark, **keywords))
 
 
-def _with_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
+def _choose_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
     if not isinstance(row, Format) or rules not in row.open_by_rules:
         raise InvalidInput(path, None, f"expected a Run of Raft with --rules {rules}, got {row.name}")
     return row._replace(open=row.open_by_rules[rules])
 
 
-def _opened(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> Opened | Judged:
+def _open_trace(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> OpenedTrace | TraceVerdicts:
     opened = row.open(path, blocks, limits)
-    return opened if isinstance(opened, Judged) else Opened(*opened, lambda line: (path, line), row.remark(first))
+    return opened if isinstance(opened, TraceVerdicts) else OpenedTrace(*opened, lambda line: (path, line), row.remark(first))
 
 
 def check_merged(
@@ -168,12 +168,14 @@ def check_merged(
         row = found[0][1]
         for path, other, _, _ in found:
             if other.merge is None or other is not row:
-                mergeable = dict.fromkeys(each.name for each in formats() if not isinstance(each, FolderFormat) and each.merge)
+                mergeable = dict.fromkeys(
+                    each.name for each in load_formats() if not isinstance(each, FolderFormat) and each.merge
+                )
                 names = " or ".join(mergeable) if row.merge is None else row.name
                 raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-        keywords = _keywords(paths[0], row, invariants, cache_lag_s, scheduler_profiles, jobs)
+        keywords = _select_options(paths[0], row, invariants, cache_lag_s, scheduler_profiles, jobs)
         if clock_skew is not None:
             if not (isinstance(row, Format) and row.takes_clock_skew):
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
@@ -181,7 +183,7 @@ def check_merged(
         if isinstance(row, WholeFormat):
             return row.name, partial(row.merge, recordings, limits, **keywords)
         merged = row.merge(recordings, limits, **keywords)
-        if isinstance(merged, Opened):
+        if isinstance(merged, OpenedTrace):
             places.append(merged.place)
         return row.name, lambda: merged
 
@@ -218,16 +220,16 @@ def _check(
         limits.check()
         details.format, open_ = detect()
         trace = open_()
-        if isinstance(trace, Judged):
+        if isinstance(trace, TraceVerdicts):
             if not trace.events:
                 raise InvalidInput(subject, None, "expected a history of at least one operation, found none")
             if not trace.properties and not trace.not_judged:
                 raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
-            return substantiated(_result(subject, trace, time.perf_counter() - started, details))
+            return reject_vacuous_pass(_build_result(subject, trace, time.perf_counter() - started, details))
         checker = trace.checker
         remark = trace.remark
         try:
-            _judge(trace, limits, rejections if all_violations else None)
+            _check_events(trace, limits, rejections if all_violations else None)
         except Incomplete as end:
             message = str(end)
         if rejections:
@@ -240,7 +242,7 @@ def _check(
         message = violation.message
         details |= violation.details(subject)
         if rejections:
-            details.violations = [_described(subject, each) for each in rejections]
+            details.violations = [_describe_rejection(subject, each) for each in rejections]
     except InvalidInput as error:
         verdict = Verdict.INVALID
         message = shortened(str(error))
@@ -255,17 +257,17 @@ def _check(
         if isinstance(checker, OfRelease):
             details.release = checker.release.label
         if verdict in (Verdict.HOLDS, Verdict.VIOLATED):
-            lacking = checker.not_judged() if isinstance(checker, Selective) else {}
-            details |= judged_as((each.id for each in checker.judged()), [violated] if violated else (), lacking)
+            lacking = checker.not_judged() if isinstance(checker, PartialChecker) else {}
+            details |= record_verdicts((each.id for each in checker.judged()), [violated] if violated else (), lacking)
     message = "; ".join(filter(None, (message, remark)))
-    return substantiated(Result(subject, "check", verdict, violated, message, time.perf_counter() - started, details))
+    return reject_vacuous_pass(Result(subject, "check", verdict, violated, message, time.perf_counter() - started, details))
 
 
-def _described(subject: str, violation: Rejected) -> PropertyViolation:
+def _describe_rejection(subject: str, violation: Rejected) -> PropertyViolation:
     return PropertyViolation(violation.property, violation.message, violation.details(subject).evidence or [])
 
 
-def _result(subject: str, judged: Judged, seconds: float, details: CheckDetails) -> Result:
+def _build_result(subject: str, judged: TraceVerdicts, seconds: float, details: CheckDetails) -> Result:
     """Return the result of a trace that was checked as a whole."""
     first = judged.violations[0] if judged.violations else None
     verdicts = set(judged.properties.values())
@@ -289,7 +291,7 @@ def _result(subject: str, judged: Judged, seconds: float, details: CheckDetails)
     return Result(subject, "check", verdict, first and first.property, message, seconds, details | judged.details)
 
 
-def _judge(recording: Opened, limits: Limits, found: list[Rejected] | None) -> None:
+def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected] | None) -> None:
     """Feed all events to the checker. Violations are collected in `found`; without it, the first one is raised."""
     checker = recording.checker
     take = checker.take
@@ -318,7 +320,7 @@ def _judge(recording: Opened, limits: Limits, found: list[Rejected] | None) -> N
 
 
 def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderFormat:
-    rows = [row for row in formats() if isinstance(row, FolderFormat) and format_ in (None, row.name)]
+    rows = [row for row in load_formats() if isinstance(row, FolderFormat) and format_ in (None, row.name)]
     for row in rows:
         if row.recognises(Path(path), limits):
             return row
@@ -333,13 +335,13 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
     cannot be read twice, so the latest text is buffered. Skipped text is replaced by blank lines, which keeps the line numbers
     right.
     """
-    rows = [row for row in formats() if isinstance(row, Format) and format_ in (None, row.name)]
-    whole = [row for row in formats() if isinstance(row, WholeFormat) and format_ in (None, row.name)]
-    chunks = text_blocks(path, limits)
+    rows = [row for row in load_formats() if isinstance(row, Format) and format_ in (None, row.name)]
+    whole = [row for row in load_formats() if isinstance(row, WholeFormat) and format_ in (None, row.name)]
+    chunks = read_chunks(path, limits)
     start = next(chunks, b"")
     if found := next((each for each in whole if each.recognises_start(start)), None):
         return found, b"", chain((start,), chunks)
-    blocks = whole_lines(chain((start,), chunks), path, limits)
+    blocks = align_to_lines(chain((start,), chunks), path, limits)
     first = b""
     lines_read = 0
     fallback: WholeFormat | None = None
@@ -362,7 +364,7 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
             for each in whole:
                 if each.recognises(line):
                     return each, line, rewind()
-            for text, unwrap in views(line):
+            for text, unwrap in list_unwrappings(line):
                 for row in rows:
                     if row.recognises(text):
                         return row, text, unwrap(chain((b"\n" * lines_read + block,), blocks))
@@ -371,15 +373,15 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
             fallback_at = len(buffered) - len(block)
         if fallback is not None and len(buffered) - fallback_at >= _BEFORE_FALLBACK:
             break
-        lines_read += line_ends(block)
+        lines_read += count_newlines(block)
     if fallback is not None:
         return fallback, b"", rewind()
     if not first:
         raise InvalidInput(path, 1, "expected a trace or a log, got an empty file")
-    raise _unknown(path, rows, whole, first)
+    raise _explain_unknown_format(path, rows, whole, first)
 
 
-def _unknown(path: str, rows: list[Format], whole: list[WholeFormat], first: bytes) -> InvalidInput:
+def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeFormat], first: bytes) -> InvalidInput:
     """Return the most helpful error for a file that no format recognises.
 
     That is the problem in a Run's header if it looks like one, how files of the chosen format start, or the names of all

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 
-def skipped_in(folder: Path, recognised: Sequence[str]) -> list[str]:
+def list_skipped_files(folder: Path, recognised: Sequence[str]) -> list[str]:
     """Return the other files, relative to the folder. A subfolder without any recognised file is one entry."""
     known = {os.path.realpath(each) for each in recognised}
     # A file may be a link, as those of /var/log/containers are: both its own folder and that of its target count.

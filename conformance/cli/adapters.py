@@ -27,10 +27,10 @@ def adapters(names: tuple[str, ...]) -> int:
       kubeproof adapters tikv-raft hashicorp-raft
       kubeproof adapters raftos-0.2.6 pysyncobj-0.3.17
     """
-    from kubeproof.conformance.nodes.catalogue import not_installed
+    from kubeproof.conformance.nodes.catalogue import explain_not_installed
     from kubeproof.conformance.nodes.installed import CannotBeInstalled
 
-    known = installers()
+    known = list_installers()
     # A name without its suffix, such as pysyncobj, stands for all releases.
     chosen = [each for each in known if not names or each in names or each.partition("-")[0] in names]
     for name in names:
@@ -38,7 +38,7 @@ def adapters(names: tuple[str, ...]) -> int:
             raise click.UsageError(f"expected NAME to be one of {', '.join(known)}, got {name}")
     has_skipped = False
     for name in chosen:
-        was_installed = not_installed(name) is None
+        was_installed = explain_not_installed(name) is None
         try:
             known[name]()
             state = "was installed already" if was_installed else "installed"
@@ -49,13 +49,13 @@ def adapters(names: tuple[str, ...]) -> int:
     return 2 if names and has_skipped else 0
 
 
-def installers() -> dict[str, Callable[[], None]]:
+def list_installers() -> dict[str, Callable[[], None]]:
     """Return the installer of each implementation, by the name that `--node` accepts."""
     from kubeproof.conformance.nodes.catalogue import PYSYNCOBJ, RAFTOS
     from kubeproof.conformance.nodes.programs import PROGRAMS
     from kubeproof.conformance.nodes.pysyncobj import versions
     from kubeproof.conformance.nodes.raftos.release import RELEASE
 
-    releases = {f"{PYSYNCOBJ}{version}": versions.release(version).install for version in versions.SHA256}
+    releases = {f"{PYSYNCOBJ}{version}": versions.get_release(version).install for version in versions.SHA256}
     programs = {name: program.build for name, program in PROGRAMS.items()}
     return {**programs, RAFTOS: RELEASE.install, **releases}

@@ -6,10 +6,10 @@ true, on stderr, where they do not mix with `--json`.
 
 from __future__ import annotations
 
-from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
+from kubeproof.conformance.cli.output import decide_ci_verdict, list_findings, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.sarif import LEVELS
-from kubeproof.conformance.report.results import event_of
+from kubeproof.conformance.report.results import get_manifests_event
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
 from kubeproof.conformance.run.verdict import Result
 
@@ -19,19 +19,19 @@ ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 
 def annotate(result: Result) -> None:
     """Print an annotation for each finding of a result that does not hold."""
-    level = LEVELS.get(counted_as(result))
+    level = LEVELS.get(decide_ci_verdict(result))
     if level is None:
         return
-    for finding, place, story in findings_of(result):
-        path, line = place_of(finding, place)
+    for finding, place, story in list_findings(result):
+        path, line = locate_finding(finding, place)
         title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
-        event = f" on {event_of(finding)}" if event_of(finding) else ""
+        event = f" on {get_manifests_event(finding)}" if get_manifests_event(finding) else ""
         properties = {"file": relate_to_root(path), "line": str(line), "title": title + event}
-        shown = ",".join(f"{name}={_escaped(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
+        shown = ",".join(f"{name}={_percent_encode(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
         text = "\n".join([finding.message or finding.subject, *story])
-        command = escape(f"{level} {shown}::{_escaped(text, ESCAPED)}")
+        command = escape(f"{level} {shown}::{_percent_encode(text, ESCAPED)}")
         print(f"::{command}", file=get_unescaped_stderr(), flush=True)
 
 
-def _escaped(text: str, escaped: dict[str, str]) -> str:
+def _percent_encode(text: str, escaped: dict[str, str]) -> str:
     return "".join(escaped.get(character, character) for character in text)

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubeproof.conformance.cli.completion import completing
-from kubeproof.conformance.cli.options import cluster_option, limit_options
-from kubeproof.conformance.cli.output import Report, row
+from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.options import add_limit_options, cluster_option
+from kubeproof.conformance.cli.output import Report, format_row
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.report.results import INDENT, coloured, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, format_result, format_verdict, make_printable
 from kubeproof.conformance.run.details.exploration import BugDetails
 from kubeproof.conformance.run.verdict import Result
 
@@ -22,17 +22,17 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _names() -> list[str]:
-    from kubeproof.conformance.scenarios.scenario import BUGS, shipped
+def _list_bug_names() -> list[str]:
+    from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped
 
-    return [path.stem for path in shipped(BUGS)]
+    return [path.stem for path in list_shipped(BUGS)]
 
 
 @click.command()
-@click.argument("ids", metavar="ID...", nargs=-1, shell_complete=completing(_names))
+@click.argument("ids", metavar="ID...", nargs=-1, shell_complete=make_completer(_list_bug_names))
 @click.option("--list", "list_", is_flag=True, help="List the bugs: reference, cause, and the violated property.")
 @cluster_option
-@limit_options
+@add_limit_options
 def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Report) -> int:
     """Check that each documented bug is found.
 
@@ -44,43 +44,54 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
       kubeproof bugs --list
       kubeproof bugs raft-vote-granted-twice
     """
-    from kubeproof.conformance.scenarios.ahead import local_processes
-    from kubeproof.conformance.scenarios.scenario import bug_named
-    from kubeproof.conformance.scenarios.track_record import cause, judge, left_out, load_bugs, reference
+    from kubeproof.conformance.scenarios.ahead import make_warm_executor
+    from kubeproof.conformance.scenarios.scenario import resolve_bug_name
+    from kubeproof.conformance.scenarios.track_record import (
+        check_bug,
+        describe_cause,
+        find_skip_reason,
+        get_bug_reference,
+        load_bugs,
+    )
 
     scenarios = load_bugs()
     if list_:
-        print_table((id_, reference(each), cause(each), str(each.property)) for id_, each in scenarios.items())
+        print_table((id_, get_bug_reference(each), describe_cause(each), str(each.property)) for id_, each in scenarios.items())
         return 0
-    shown = {id_: scenarios[bug] for id_ in ids if (bug := bug_named(id_)) in scenarios} if ids else scenarios
-    rows = [("bug", "reference", "property"), *[(id_, reference(each), str(each.property)) for id_, each in shown.items()]]
+    shown = {id_: scenarios[bug] for id_ in ids if (bug := resolve_bug_name(id_)) in scenarios} if ids else scenarios
+    rows = [
+        ("bug", "reference", "property"),
+        *[(id_, get_bug_reference(each), str(each.property)) for id_, each in shown.items()],
+    ]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     widths += [5, 11, 0]
     heads = (*rows[0], "steps", "     states", "seconds")
-    header = iter([INDENT + row(*zip(heads, widths, strict=True))])  # An iterator, so that only the first result prints it.
+    header = iter(
+        [INDENT + format_row(*zip(heads, widths, strict=True))]
+    )  # An iterator, so that only the first result prints it.
 
     def format_bug(result: Result) -> list[str]:
         details = result.details
         if not isinstance(details, BugDetails):
-            return lines_for_people(result)
+            return format_result(result)
         values = result.subject, details.reference, str(result.property), details.steps, details.states, f"{result.seconds:.1f} s"
-        cells = row(*zip(values, widths, strict=True))
+        cells = format_row(*zip(values, widths, strict=True))
         below = [result.message]
         if ids:
-            below += _counterexample(details)
-        return [*header, f"{coloured(result.verdict)}  {cells}", *[INDENT + printable(line) for line in below if line]]
+            below += _format_counterexample(details)
+        return [*header, f"{format_verdict(result.verdict)}  {cells}", *[INDENT + make_printable(line) for line in below if line]]
 
     chosen = list(ids)
     if not ids:
         for id_, scenario in scenarios.items():
-            if (why := left_out(scenario)) is None:
+            if (why := find_skip_reason(scenario)) is None:
                 chosen.append(id_)
             else:
                 click.echo(f"skipped: {id_}: {why}", err=True)
-    return report.judge("bug", chosen, judge, format_bug, cluster or local_processes(len(chosen)))
+    return report.check_all("bug", chosen, check_bug, format_bug, cluster or make_warm_executor(len(chosen)))
 
 
-def _counterexample(details: BugDetails) -> list[str]:
+def _format_counterexample(details: BugDetails) -> list[str]:
     """Return the violation that the bug causes, the steps that lead to it, and the command that replays them."""
     if details.replay is None:
         return []

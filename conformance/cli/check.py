@@ -16,27 +16,29 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubeproof.conformance.cli.options import OneOf, cluster_option, engine_options, release_option
+from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import check_lines
+from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.cli.history_model import Chosen
+    from kubeproof.conformance.cli.history_model import ChosenModel
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _formats() -> list[str]:
-    from kubeproof.conformance.catalogue import formats
+def _list_format_names() -> list[str]:
+    from kubeproof.conformance.catalogue import load_formats
 
-    return list(dict.fromkeys(row.name for row in formats()))
+    return list(dict.fromkeys(row.name for row in load_formats()))
 
 
 _OPTIONS = (
     click.argument("paths", metavar="PATH...", nargs=-1, required=True),
-    click.option("--format", "format_", type=OneOf(_formats), help="The format. By default it is recognised by content."),
+    click.option(
+        "--format", "format_", type=OneOf(_list_format_names), help="The format. By default it is recognised by content."
+    ),
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
     click.option(
         "--clock-skew", type=click.FloatRange(min=0), metavar="SECONDS", help="With --merge: how far clocks may differ."
@@ -68,7 +70,7 @@ _OPTIONS = (
     ),
     release_option,
     cluster_option,
-    engine_options,
+    add_engine_options,
 )
 
 
@@ -94,7 +96,7 @@ def check(**options: Any) -> int:
       kubeproof check --merge server-1.log server-2.log server-3.log
       kubectl get pods -A -w -o json | kubeproof check -
     """
-    return check_paths(check_lines, **options)
+    return check_paths(format_check_result, **options)
 
 
 def check_paths(
@@ -117,7 +119,7 @@ def check_paths(
 ) -> int:
     """Check each path, or all as one trace, print the results, and return the exit code."""
     from kubeproof.conformance.check import check_merged
-    from kubeproof.conformance.cli.history_model import chosen_model
+    from kubeproof.conformance.cli.history_model import open_history_model
 
     atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
     lines = partial(format_result, all_violations=all_violations)
@@ -129,29 +131,29 @@ def check_paths(
         raise click.UsageError("expected no --merge with --release, which is for a file of recorded responses")
     if clock_skew is not None and not merge:
         raise click.UsageError("expected --merge with --clock-skew: the lines of one file are taken in their order")
-    invariants = _invariants(always, eventually) if always or eventually else ()
+    invariants = _parse_invariants(always, eventually) if always or eventually else ()
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
     assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
     options |= assumed | {"release": release}
     jobs = jobs or available_processors()
     if merge:
         merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, jobs=jobs, **assumed)
-        return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
+        return report.check_all("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
     if cluster is not None:
-        judge = partial(_check_alone, model=model, **options)
-        return report.judge("check", paths, judge, lines, cluster)
-    with chosen_model(model) as chosen:
+        judge = partial(_check_on_worker, model=model, **options)
+        return report.check_all("check", paths, judge, lines, cluster)
+    with open_history_model(model) as chosen:
         judge = partial(_check, chosen=chosen, jobs=jobs, **options)
-        return report.judge("check", paths, judge, lines)
+        return report.check_all("check", paths, judge, lines)
 
 
-def _invariants(always: Sequence[str], eventually: Sequence[str]) -> tuple[object, ...]:
-    from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
+def _parse_invariants(always: Sequence[str], eventually: Sequence[str]) -> tuple[object, ...]:
+    from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
 
-    return invariants_in_options(always, eventually)
+    return parse_invariant_options(always, eventually)
 
 
-def _check(path: str, limits: Limits, *, chosen: Chosen, **options: Any) -> Result:
+def _check(path: str, limits: Limits, *, chosen: ChosenModel, **options: Any) -> Result:
     from kubeproof.conformance.check import check_file
 
     try:
@@ -161,9 +163,9 @@ def _check(path: str, limits: Limits, *, chosen: Chosen, **options: Any) -> Resu
         raise chosen.explained(error) from error
 
 
-def _check_alone(path: str, limits: Limits, *, model: str | None, **options: Any) -> Result:
+def _check_on_worker(path: str, limits: Limits, *, model: str | None, **options: Any) -> Result:
     """Check a file in a process that has not imported the model yet."""
-    from kubeproof.conformance.cli.history_model import chosen_model
+    from kubeproof.conformance.cli.history_model import open_history_model
 
-    with chosen_model(model) as chosen:
+    with open_history_model(model) as chosen:
         return _check(path, limits, chosen=chosen, **options)

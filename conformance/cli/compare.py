@@ -13,9 +13,9 @@ from typing import Any
 import click
 import msgspec
 
-from kubeproof.conformance.cli.options import engine_options, set_option, threads_option
+from kubeproof.conformance.cli.options import add_engine_options, set_option, threads_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import INDENT, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, format_result, make_printable
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -32,7 +32,7 @@ TEXT_MAX = 400
 @threads_option
 @click.option("--steps", type=click.IntRange(min=1), metavar="N", help="Compare N steps of random walks instead, without bounds.")
 @click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
-@engine_options
+@add_engine_options
 def compare(
     scenarios: tuple[str, ...],
     node: str,
@@ -70,45 +70,47 @@ def compare(
                 return compare_observable(name, settings, node, limits, show)
             return compare_all(name, settings, node, limits, threads or available_processors(), show)
 
-    return report.judge("comparison", scenarios, compare_scenario, comparison_lines)
+    return report.check_all("comparison", scenarios, compare_scenario, format_comparison)
 
 
-def comparison_lines(result: Result) -> list[str]:
+def format_comparison(result: Result) -> list[str]:
     """Return the result, and for each group of differences its fields, its first step, and both values of each field."""
-    lines = lines_for_people(result)
+    lines = format_result(result)
     if not isinstance(result.details, ComparisonDetails):
         return lines
     causes = result.details.differences
     for cause in causes[:CAUSES_SHOWN]:
-        lines += [INDENT + printable(line) for line in _lines(cause)]
+        lines += [INDENT + make_printable(line) for line in _format_group(cause)]
     if len(causes) > CAUSES_SHOWN:
         lines.append(f"{INDENT}and {len(causes) - CAUSES_SHOWN} other causes (--json has them)")
     return lines
 
 
-def _lines(cause: DifferenceGroup) -> Iterator[str]:
+def _format_group(cause: DifferenceGroup) -> Iterator[str]:
     first = cause.first
     yield f"{cause.count:,} times: {', '.join(cause.fields)}"
     for step, event in enumerate(first.history or (), 1):
-        yield f"  {step}. member {first.member}: {_text(event)}"
-    yield f"  member {first.member}: {_text(first.event)}"
+        yield f"  {step}. member {first.member}: {_format_value(event)}"
+    yield f"  member {first.member}: {_format_value(first.event)}"
     for field in cause.fields:
-        yield f"    {field}: ours {_text(_at(first.ours, field))}, theirs {_text(_at(first.theirs, field))}"
+        ours = _format_value(_get_path(first.ours, field))
+        theirs = _format_value(_get_path(first.theirs, field))
+        yield f"    {field}: ours {ours}, theirs {theirs}"
 
 
-def _at(value: Any, field: str) -> Any:
+def _get_path(value: Any, field: str) -> Any:
     """Return the value at a dotted path. Where the path crosses a list, return the values of all its items."""
     for name in field.split("."):
-        value = _inside(value, name)
+        value = _get_field(value, name)
     return value
 
 
-def _inside(value: Any, name: str) -> Any:
+def _get_field(value: Any, name: str) -> Any:
     if isinstance(value, list):
-        return [_inside(each, name) for each in value if isinstance(each, list | dict)]
+        return [_get_field(each, name) for each in value if isinstance(each, list | dict)]
     return value.get(name) if isinstance(value, dict) else None
 
 
-def _text(value: Any) -> str:
+def _format_value(value: Any) -> str:
     text = msgspec.json.encode(value, order="deterministic").decode()
     return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."

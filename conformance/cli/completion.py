@@ -14,7 +14,7 @@ from click.shell_completion import BashComplete, CompletionItem, FishComplete, S
 Complete = Callable[[click.Context, click.Parameter, str], list[CompletionItem]]
 
 
-def completing(names: Callable[[], Iterable[str]]) -> Complete:
+def make_completer(names: Callable[[], Iterable[str]]) -> Complete:
     """Return a callback for `shell_complete`. The names are loaded only when the user presses Tab."""
 
     def complete(_context: click.Context, _parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.cli.conform_store import store
-from kubeproof.conformance.cli.operator import campaign_options
+from kubeproof.conformance.cli.operator import add_campaign_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.report.components import component_lines
+from kubeproof.conformance.report.components import format_component_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -58,7 +58,7 @@ def _add_command(name: str, example: str) -> None:
     @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
     @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
     @click.option("--no-flags", is_flag=True, help="Add no flags to COMMAND. It finds the cluster by $KUBECONFIG.")
-    @campaign_options
+    @add_campaign_options
     def check(
         plans: tuple[str, ...],
         command: tuple[str, ...],
@@ -68,7 +68,7 @@ def _add_command(name: str, example: str) -> None:
         options: Options,
         report: Report,
     ) -> int:
-        from kubeproof.conformance.conform.campaign import Subject
+        from kubeproof.conformance.conform.campaign import ComponentUnderTest
         from kubeproof.conformance.conform.components import COMPONENTS
         from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
 
@@ -76,7 +76,7 @@ def _add_command(name: str, example: str) -> None:
         if is_listing:
             _list_plans(component)
             return 0
-        subject = Subject(component, (*component.require_command(command),), no_flags, frozenset(forbids))
+        subject = ComponentUnderTest(component, (*component.require_command(command),), no_flags, frozenset(forbids))
         plans = plans or (*component.find_plans(),)
         if forbids:
             require_hazards(forbids, plans, component)
@@ -84,11 +84,11 @@ def _add_command(name: str, example: str) -> None:
         def check_plan(plan: str, limits: Limits) -> Result:
             title = f"{plan} ({plans.index(plan) + 1} of {len(plans)})"
             out = None if options.out is None else str(Path(options.out, re.sub(r"\W+", "-", plan).strip("-")))
-            with progress() as show:
+            with open_progress_line() as show:
                 shown = (lambda text: show(f"{title}: {text}")) if show else None
                 return check_component(plan, subject, options._replace(progress=shown, out=out), limits)
 
-        return report.judge(KIND, plans, check_plan, component_lines)
+        return report.check_all(KIND, plans, check_plan, format_component_result)
 
 
 def _list_plans(component: Component) -> None:

@@ -10,11 +10,11 @@ import re
 
 import click
 
-from kubeproof.conformance.cli.options import engine_options, parse_pattern
+from kubeproof.conformance.cli.options import add_engine_options, parse_pattern
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.cli.record import make_security
-from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -39,7 +39,7 @@ from kubeproof.conformance.run.verdict import Result
     metavar="S",
     help="Wait S seconds for a response, an event or a notification.",
 )
-@engine_options
+@add_engine_options
 def store(
     endpoint: str,
     cacert: str | None,
@@ -62,12 +62,12 @@ def store(
       kubeproof conform store --endpoint https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key --no-compact
     """
     from kubeproof.conformance.conform.store.result import KIND, Options, check_store
-    from kubeproof.conformance.record.interruption import ended_by_signals
+    from kubeproof.conformance.record.interruption import interrupt_on_signals
 
     options = Options(make_security(cacert, cert, key, user), compact, only, timeout)
 
     def check(url: str, limits: Limits) -> Result:
-        with ended_by_signals(), progress() as show:
+        with interrupt_on_signals(), open_progress_line() as show:
             return check_store(url, options, limits, show)
 
-    return report.judge(KIND, [endpoint], check, store_lines)
+    return report.check_all(KIND, [endpoint], check, format_store_result)

@@ -13,7 +13,7 @@ from importlib.util import find_spec
 import click
 
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.extras import format_install_command
 
 EXTRAS = {
     "server": (("cryptography", "httptools", "psutil", "uvicorn"), "kubeproof serve and operator"),
@@ -37,23 +37,23 @@ def doctor() -> int:
 
     Everything else works without them.
     """
-    print_table(_parts())
+    print_table(_list_parts())
     return 0
 
 
-def _parts() -> Iterator[tuple[str, str, str]]:
+def _list_parts() -> Iterator[tuple[str, str, str]]:
     """Yield the name of each part, what it is for, and its state."""
-    from kubeproof.conformance.cli.adapters import installers
-    from kubeproof.conformance.nodes.catalogue import not_installed
-    from kubeproof.conformance.run.cache import cache_folder
+    from kubeproof.conformance.cli.adapters import list_installers
+    from kubeproof.conformance.nodes.catalogue import explain_not_installed
+    from kubeproof.conformance.run.cache import locate_cache_folder
     from kubeproof.conformance.run.limits import available_processors
 
-    yield "cache", "compiled search, steps of earlier explorations", str(cache_folder())
+    yield "cache", "compiled search, steps of earlier explorations", str(locate_cache_folder())
     yield "processors", "searches and proofs", str(available_processors())
     for extra, (modules, purpose) in EXTRAS.items():
         missing = [each for each in modules if find_spec(each) is None]
-        yield f"[{extra}]", purpose, f"missing: {how_to_get(extra)}" if missing else "installed"
+        yield f"[{extra}]", purpose, f"missing: {format_install_command(extra)}" if missing else "installed"
     for program, (purpose, source) in PROGRAMS.items():
         yield program, purpose, shutil.which(program) or f"missing: {source}"
-    for name in installers():
-        yield name, f"--node {name}", "missing: kubeproof adapters" if not_installed(name) else "installed"
+    for name in list_installers():
+        yield name, f"--node {name}", "missing: kubeproof adapters" if explain_not_installed(name) else "installed"

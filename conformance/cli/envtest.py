@@ -13,7 +13,7 @@ from pathlib import Path
 import click
 
 from kubeproof.conformance.cli.options import release_option
-from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.impl.release import MIXED, Release
 
 
@@ -40,6 +40,6 @@ def envtest(folder: Path | None, release: Release | None) -> int:
     from kubeproof.conformance.envtest.assets import write_assets
 
     if not (find_spec("uvicorn") and find_spec("httptools")):
-        raise click.ClickException(f"kubeproof envtest needs the extra `server`: {how_to_get('server')}")
+        raise click.ClickException(f"kubeproof envtest needs the extra `server`: {format_install_command('server')}")
     click.echo(os.fsencode(write_assets(folder, release or MIXED)))
     return 0

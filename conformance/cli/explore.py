@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.catalogue import MAPS
-from kubeproof.conformance.cli.completion import completing
+from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.options import (
+    add_engine_options,
     cluster_option,
-    engine_options,
     keep_runs_in,
     keep_steps_option,
     out_option,
@@ -29,7 +29,7 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import Release
@@ -38,14 +38,14 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _names() -> list[str]:
-    from kubeproof.conformance.scenarios.scenario import GROUPS, shipped
+def _list_scenario_names() -> list[str]:
+    from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped
 
-    return [path.stem for group in GROUPS for path in shipped(group)]
+    return [path.stem for group in GROUPS for path in list_shipped(group)]
 
 
 @click.command()
-@click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=completing(_names))
+@click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=make_completer(_list_scenario_names))
 @click.option("--list", "list_", is_flag=True, help="List the scenarios that ship.")
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
 @click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
@@ -76,7 +76,7 @@ def _names() -> list[str]:
 @out_option
 @click.option("--verbose", is_flag=True, help="Also print the statistics of the search.")
 @cluster_option
-@engine_options
+@add_engine_options
 def explore(
     scenarios: tuple[str, ...],
     list_: bool,
@@ -116,22 +116,22 @@ def explore(
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
     """
-    from kubeproof.conformance.scenarios.scenario import GROUPS, load, select_release, shipped
+    from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped, load, select_release
 
     if settings:  # several may follow one --set
         settings = (*settings, *[each for each in scenarios if "=" in each])
         scenarios = tuple([each for each in scenarios if "=" not in each])
     settings += select_release(release)
     if list_:
-        print_table(_listed((group,) if group else GROUPS))
+        print_table(_tabulate_scenarios((group,) if group else GROUPS))
         return 0
-    from kubeproof.conformance.scenarios.track_record import left_out
+    from kubeproof.conformance.scenarios.track_record import find_skip_reason
 
     if group:
-        for path in shipped(group):
+        for path in list_shipped(group):
             if release and load(path.stem).find_release() is None:
                 click.echo(f"skipped: {path.stem}: it has no release of Kubernetes", err=True)
-            elif node is None and (why := left_out(load(path.stem))):
+            elif node is None and (why := find_skip_reason(load(path.stem))):
                 click.echo(f"skipped: {path.stem}: {why}", err=True)
             else:
                 scenarios = (*scenarios, path.stem)
@@ -152,17 +152,17 @@ def explore(
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.explore import explore as explore_named
-    from kubeproof.conformance.scenarios.own_model import imported
+    from kubeproof.conformance.scenarios.own_model import import_model
     from kubeproof.conformance.scenarios.walk import walk
 
     keep_runs_in(out)
     if all_:
         from kubeproof.conformance.cli.explore_all import explore_all
         from kubeproof.conformance.scenarios.failover_table import Table
-        from kubeproof.conformance.workers.processes import processes
+        from kubeproof.conformance.workers.processes import make_local_executor
 
         table = Table(scenarios[0], settings, How(exact=exact, forbids=forbids))
-        return explore_all(table, cluster or processes(threads or available_processors()), report)
+        return explore_all(table, cluster or make_local_executor(threads or available_processors()), report)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.
     is_single_search = len(subjects) == 1 and not walks
@@ -176,25 +176,25 @@ def explore(
             how = replace(how, keeps_own_steps=keep_steps, forbids=forbids)
             if name not in models:
                 return explore_named(name, settings, limits, how)
-            with imported(name) as own:
-                return explore_scenario(name, own.scenario(settings=settings), limits, how)
+            with import_model(name) as own:
+                return explore_scenario(name, own.make_scenario(settings=settings), limits, how)
 
     def take_walks(name: str, limits: Limits) -> Result:
         if name not in models:
             return walk(name, load(name, settings, node), walks or 0, seed, limits, forbids)
-        with imported(name) as own:
-            return walk(name, own.scenario(settings=settings), walks or 0, seed, limits, forbids)
+        with import_model(name) as own:
+            return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbids)
 
-    lines = partial(exploration_lines, verbose=verbose)
-    return report.judge("exploration", subjects, take_walks if walks else search, lines, executor)
+    lines = partial(format_exploration, verbose=verbose)
+    return report.check_all("exploration", subjects, take_walks if walks else search, lines, executor)
 
 
-def _listed(groups: Iterable[str]) -> Iterator[tuple[str, ...]]:
+def _tabulate_scenarios(groups: Iterable[str]) -> Iterator[tuple[str, ...]]:
     """Yield the group, name, expected verdict, system and size of each scenario that ships."""
-    from kubeproof.conformance.scenarios.scenario import load, shipped
+    from kubeproof.conformance.scenarios.scenario import list_shipped, load
 
     for group in groups:
-        for path in shipped(group):
+        for path in list_shipped(group):
             scenario = load(path.stem)
             size = " ".join(f"{key}={value}" for key, value in scenario.size.items() if value)
             yield group, path.stem, scenario.expected.value, scenario.system, size

@@ -11,15 +11,15 @@ from collections.abc import Iterable
 
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_rows
-from kubeproof.conformance.report.results import coloured, printable
+from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import Executor
 
 KIND = "exploration"
@@ -29,16 +29,16 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     """Print a JSON result for each cell, or else the table. Return the exit code of all cells."""
     subjects = [*table.cells]
     if report.as_json:
-        return report.judge(KIND, subjects, table.explore_cell, executor=executor)
+        return report.check_all(KIND, subjects, table.explore_cell, executor=executor)
     ahead = Ahead(KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor)
     # The workers apply the limits. A Job is used only to turn a cell's exception into its result.
-    results = [report.final(Job(KIND, subject, lambda each, _: ahead(each)).result(Limits())) for subject in subjects]
+    results = [report.apply_requirements(Job(KIND, subject, lambda each, _: ahead(each)).run(Limits())) for subject in subjects]
     letters = assign_letters(HAZARDS)
     print_table(make_rows(dict(zip(table.cells.values(), results, strict=True)), letters))
     print()
     print_table([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")])
     command = " ".join(("kubeproof explore", table.name, "--set", *table.settings, *Cell("WORKLOAD", "FAULT").settings))
-    print(f"\nThe bounds of a cell, the steps to its hazards, and what prevents them: {printable(command)}")
+    print(f"\nThe bounds of a cell, the steps to its hazards, and what prevents them: {make_printable(command)}")
     print(f"Kubernetes {table.release.label} (--release)")
     _print_failures(results)
     for result in results:
@@ -54,8 +54,8 @@ def _print_failures(results: Iterable[Result]) -> None:
             groups.setdefault((result.verdict, result.property or result.message), []).append(result)
     for (verdict, cause), (first, *others) in groups.items():
         if verdict is Verdict.VIOLATED:
-            print(*exploration_lines(first), sep="\n")
+            print(*format_exploration(first), sep="\n")
         else:
-            print(f"{coloured(verdict)}  {printable(first.subject)}: {printable(cause)}")
+            print(f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
         if others:
-            print(f"          likewise in {counted(len(others), 'other cell')}")
+            print(f"          likewise in {format_count(len(others), 'other cell')}")

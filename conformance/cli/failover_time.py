@@ -12,7 +12,7 @@ from fractions import Fraction
 import click
 
 from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.cli.options import report_options
+from kubeproof.conformance.cli.options import add_report_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.timing import format_timing
 from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
@@ -26,7 +26,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 @click.option("--retry", type=Duration(), default="2s", show_default=True, help="--leader-elect-retry-period")
 @click.option("--clock-ratio", metavar="R", default="1", show_default=True, help="Rate of the fastest clock to the slowest: 1.01")
 @click.option("--releases", is_flag=True, help="The leader releases its lease when it exits, as kube-scheduler does.")
-@report_options
+@add_report_options
 def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio: str, releases: bool, report: Report) -> int:
     """Time without a leader after each kind of failure, for the timing of your control plane.
 
@@ -38,30 +38,31 @@ def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio
       kubeproof failover-time --lease 15s --renew 10s --retry 2s
       kubeproof failover-time --lease 137 --renew 107 --retry 26 --clock-ratio 1.01
     """
-    from kubeproof.conformance.systems.election.failover_time import Timing, failures, outage_survived
+    from kubeproof.conformance.systems.election.failover_time import Timing, analyze_failures, compute_survivable_outage
 
     def check_timing(subject: str, _limits: Limits) -> Result:
         try:
             timing = Timing(lease, renew, retry, releases)
         except ValueError as error:
             raise InvalidInput("timing", None, str(error)) from error
-        ratio = _ratio(clock_ratio)
-        found = [*failures(timing, ratio)]
+        ratio = _parse_ratio(clock_ratio)
+        found = [*analyze_failures(timing, ratio)]
         unsafe = [failure.name for failure in found if failure.together is not None and failure.name != "pause"]
         rows = {
-            each.name: FailoverTimes(float(each.alone.first), float(each.alone.last), _number(each.together)) for each in found
+            each.name: FailoverTimes(float(each.alone.first), float(each.alone.last), _convert_to_float(each.together))
+            for each in found
         }
         message = (
             f"two leaders are possible after: {', '.join(unsafe)}" if unsafe else "two leaders are possible only after a pause"
         )
         verdict = Verdict.VIOLATED if unsafe else Verdict.HOLDS
-        details = TimingDetails(rows, float(outage_survived(timing, ratio)))
+        details = TimingDetails(rows, float(compute_survivable_outage(timing, ratio)))
         return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details=details)
 
-    return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], check_timing, format_timing)
+    return report.check_all("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], check_timing, format_timing)
 
 
-def _ratio(text: str) -> Fraction:
+def _parse_ratio(text: str) -> Fraction:
     try:
         ratio = Fraction(text)
     except (ValueError, ZeroDivisionError):
@@ -71,5 +72,5 @@ def _ratio(text: str) -> Fraction:
     return ratio
 
 
-def _number(value: Fraction | None) -> float | None:
+def _convert_to_float(value: Fraction | None) -> float | None:
     return None if value is None else float(value)

@@ -14,13 +14,13 @@ from itertools import groupby
 
 import click
 
-from kubeproof.conformance.cli.output import Job, Report, counted_as
-from kubeproof.conformance.report.hazards import hazards_of
-from kubeproof.conformance.report.results import Lines, coloured, format_release, printable
+from kubeproof.conformance.cli.output import Job, Report, decide_ci_verdict
+from kubeproof.conformance.report.hazards import list_reachable_hazards
+from kubeproof.conformance.report.results import ResultFormatter, format_release, format_verdict, make_printable
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import ENDED_EARLY, unchecked
+from kubeproof.conformance.run.properties import ENDED_EARLY, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
 
 NAMED_MAX = 4
@@ -37,10 +37,10 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report,
         for name, group in groups:
             results += _print_line(name, group, report)
         for result in results:
-            if counted_as(result) is not Verdict.HOLDS:
+            if decide_ci_verdict(result) is not Verdict.HOLDS:
                 report.print(result)
     if not report.as_json:
-        click.echo(_total(results))
+        click.echo(_format_total(results))
     return report.end(results)
 
 
@@ -50,18 +50,18 @@ def print_jobs(report: Report, closing: Sequence[str], jobs: Iterable[Job], limi
     The lines in `closing` follow the failures. The jobs may add to them.
     """
     results: list[Result] = []
-    lines: list[Lines] = []
+    lines: list[ResultFormatter] = []
 
     def run(job: Job) -> Result:
         lines.append(job.lines)
-        return job.result(limits())
+        return job.run(limits())
 
     for kind, group in groupby(jobs, lambda job: job.kind):
-        results += _print_line(_GROUPS.get(kind, kind), map(run, group), report, _caveats)
+        results += _print_line(_GROUPS.get(kind, kind), map(run, group), report, _list_caveats)
     for result, its_lines in zip(results, lines, strict=True):
-        if counted_as(result) is not Verdict.HOLDS:
+        if decide_ci_verdict(result) is not Verdict.HOLDS:
             report.print(result, its_lines)
-    for line in (*closing, f"{_total(results)}; --verbose prints each in full"):
+    for line in (*closing, f"{_format_total(results)}; --verbose prints each in full"):
         click.echo(line)
     return report.end(results)
 
@@ -71,23 +71,25 @@ def _print_line(
 ) -> list[Result]:
     """Wait for the results of a group, print its line, and return them. Its verdict is the one that decides the exit code."""
     started = time.perf_counter()
-    results = [*map(report.final, group)]
-    counts = Counter(map(counted_as, results))
+    results = [*map(report.apply_requirements, group)]
+    counts = Counter(map(decide_ci_verdict, results))
     worst = next((verdict for verdict in counts if exit_code([verdict]) == exit_code(counts)), Verdict.UNKNOWN)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     figures = f"{counts[Verdict.HOLDS]} of {len(results)} hold{others}, {time.perf_counter() - started:.1f} s"
-    click.echo(f"{coloured(worst)}  {name}  ({figures})  {printable('; '.join(remarks(results)))}".rstrip())
+    click.echo(f"{format_verdict(worst)}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip())
     return results
 
 
-def _caveats(results: Sequence[Result]) -> Iterator[str]:
+def _list_caveats(results: Sequence[Result]) -> Iterator[str]:
     """Yield what `holds` does not say: hazards, accepted violations, and what was not checked for at least one subject."""
     manifests = [result.details for result in results if isinstance(result.details, ManifestsDetails)]
     checks = [result.details for result in results if isinstance(result.details, CheckDetails)]
     found = {
-        "hazards reachable": [hazard.id for result in results for hazard in hazards_of(result)],
+        "hazards reachable": [hazard.id for result in results for hazard in list_reachable_hazards(result)],
         "accepted violations": [violation.property for details in manifests for violation in details.accepted_violations],
-        "not checked": [name for result in results for name, why in unchecked(result).items() if not why.startswith(ENDED_EARLY)],
+        "not checked": [
+            name for result in results for name, why in list_unchecked(result).items() if not why.startswith(ENDED_EARLY)
+        ],
         "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
         "release": [*filter(None, map(format_release, results))],
     }
@@ -97,8 +99,8 @@ def _caveats(results: Sequence[Result]) -> Iterator[str]:
             yield f"{title}: {', '.join(names[:NAMED_MAX])}{more}"
 
 
-def _total(results: Sequence[Result]) -> str:
-    held = sum(counted_as(result) is Verdict.HOLDS for result in results)
+def _format_total(results: Sequence[Result]) -> str:
+    held = sum(decide_ci_verdict(result) is Verdict.HOLDS for result in results)
     noun = "part" if len(results) == 1 else "parts"
     verb = "holds" if held == 1 else "hold"
     return f"{len(results)} {noun}, {held} {verb}"

@@ -13,7 +13,7 @@ from contextlib import ExitStack, contextmanager, redirect_stdout
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from kubeproof.conformance.histories import Model
 
 
-class Chosen(NamedTuple):
+class ChosenModel(NamedTuple):
     """A model. `explained` turns an exception from the user's file into InvalidInput with the line."""
 
     model: Model | None = None
@@ -30,16 +30,16 @@ class Chosen(NamedTuple):
 
 
 @contextmanager
-def chosen_model(name: str | None) -> Iterator[Chosen]:
+def open_history_model(name: str | None) -> Iterator[ChosenModel]:
     """Yield the built-in model of this name, or that of a user's file, which stays imported during the block."""
     if name is None:
-        yield Chosen()
+        yield ChosenModel()
         return
     from kubeproof.conformance.explore.own_file import File
     from kubeproof.conformance.histories.known import MODELS
 
     if name in MODELS:
-        yield Chosen(MODELS[name])
+        yield ChosenModel(MODELS[name])
         return
     path, _, defined = (name, "", "") if name.endswith(".py") else name.rpartition(":")
     if not path.endswith(".py"):
@@ -47,11 +47,11 @@ def chosen_model(name: str | None) -> Iterator[Chosen]:
     file = File(Path(path))
     with ExitStack() as stack:
         with redirect_stdout(sys.stderr):
-            module = stack.enter_context(file.imported())
-        yield Chosen(_defined(path, module, defined), file.explained)
+            module = stack.enter_context(file.import_temporarily())
+        yield ChosenModel(_instantiate_model(path, module, defined), file.explain_error)
 
 
-def _defined(path: str, module: ModuleType, name: str) -> Model:
+def _instantiate_model(path: str, module: ModuleType, name: str) -> Model:
     """Return an instance of the file's model class with this name, or without a name, of its only one."""
     from kubeproof.conformance.histories import Model
 
@@ -62,5 +62,5 @@ def _defined(path: str, module: ModuleType, name: str) -> Model:
     if not name and len(own) == 1:
         [only] = own.values()
         return only()
-    wanted = f"a class {name}{similar(name, own)}" if name else f"one class, got {', '.join(own) or 'none'}"
+    wanted = f"a class {name}{suggest_similar(name, own)}" if name else f"one class, got {', '.join(own) or 'none'}"
     raise InvalidInput(path, None, f"expected {wanted}: a subclass of kubeproof.conformance.histories.Model")

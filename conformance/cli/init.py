@@ -14,8 +14,8 @@ from pathlib import Path
 
 import click
 
-from kubeproof.conformance.report.results import printable
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 
 RECORDINGS = """\
@@ -51,7 +51,7 @@ def init(examples: bool) -> int:
     """
     if examples:
         return _write_examples(Path(EXAMPLES.name))
-    from kubeproof.conformance.operators.scaffold import PLAN, SETUP, first_plan
+    from kubeproof.conformance.operators.scaffold import PLAN, SETUP, generate_first_plan
     from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
 
     folder = Path()
@@ -63,8 +63,8 @@ def init(examples: bool) -> int:
     if entries := _find_entries(folder):
         text += MANIFESTS.format(entries="".join(f"  {entry},\n" for entry in entries.values()))
         for application in entries:
-            click.echo(printable(f"{name}: `kubeproof verify` explores {application}"))
-    if plan := first_plan(folder):
+            click.echo(make_printable(f"{name}: `kubeproof verify` explores {application}"))
+    if plan := generate_first_plan(folder):
         if not (folder / PLAN).exists():
             if not (folder / SETUP).exists():
                 _append(folder / SETUP, plan.setup)
@@ -72,7 +72,7 @@ def init(examples: bool) -> int:
             _append(folder / PLAN, plan.text)
             click.echo(f"{PLAN}: creates the samples, changes them, deletes them, and creates them again")
             for note in plan.notes:
-                click.echo(printable(f"{PLAN}: {note}"))
+                click.echo(make_printable(f"{PLAN}: {note}"))
         text += plan.configuration
         click.echo(f"{name}: `kubeproof verify` tests the operator with {PLAN}; build bin/manager first")
     if text:
@@ -121,5 +121,5 @@ def _append(path: Path, text: str) -> None:
     before = path.read_text("utf-8") if path.exists() else ""
     if before:
         before = before.removesuffix("\n") + "\n\n"
-    with replacing(str(path), "init") as file:
+    with write_atomically(str(path), "init") as file:
         file.write((before + text).encode())

@@ -10,14 +10,14 @@ from functools import partial
 
 import click
 
-from kubeproof.conformance.cli.options import engine_options
+from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
 
 
 @click.command()
 @click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--rewrite", is_flag=True, help="Replace the expected output in the files by the reference's.")
-@engine_options
+@add_engine_options
 def interaction(paths: tuple[str, ...], rewrite: bool, report: Report) -> int:
     """Run etcd-io/raft's datadriven files on the reference.
 
@@ -33,4 +33,4 @@ def interaction(paths: tuple[str, ...], rewrite: bool, report: Report) -> int:
     """
     from kubeproof.conformance.systems.raft.interaction import run_file
 
-    return report.judge("interaction", paths, partial(run_file, rewrite=rewrite))
+    return report.check_all("interaction", paths, partial(run_file, rewrite=rewrite))

@@ -12,14 +12,14 @@ from xml.etree import ElementTree
 
 import click
 
-from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
+from kubeproof.conformance.cli.output import decide_ci_verdict, list_findings, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
-from kubeproof.conformance.report.components import component_lines
-from kubeproof.conformance.report.exploration import exploration_lines
-from kubeproof.conformance.report.hazards import summary_of
-from kubeproof.conformance.report.operators import operator_lines
-from kubeproof.conformance.report.results import check_lines, event_of, printable, title_of
-from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.report.components import format_component_result
+from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.report.hazards import summarize_hazards
+from kubeproof.conformance.report.operators import format_operator_result
+from kubeproof.conformance.report.results import format_check_result, format_title, get_manifests_event, make_printable
+from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.terminal import escape
@@ -31,37 +31,37 @@ OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNO
 def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results as a test suite."""
     seconds = f"{sum(result.seconds for result in results):.3f}"
-    outcomes = [OUTCOMES.get(counted_as(result)) for result in results]
+    outcomes = [OUTCOMES.get(decide_ci_verdict(result)) for result in results]
     counts = {f"{outcome}s": str(outcomes.count(outcome)) for outcome in ("failure", "error")}
     suite = ElementTree.Element("testsuite", {"name": "kubeproof", "tests": str(len(results)), "time": seconds, **counts})
     for result, outcome in zip(results, outcomes, strict=True):
-        name = printable(title_of(result))
+        name = make_printable(format_title(result))
         time = f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
-        text = escape("\n".join(map(click.unstyle, _lines(result))))
-        first = findings_of(result)[0]
+        text = escape("\n".join(map(click.unstyle, _format_by_kind(result))))
+        first = list_findings(result)[0]
         if first.place is not None:
-            path, line = place_of(first.result, first.place)
-            case.attrib |= {"file": printable(relate_to_root(path)), "line": str(line)}
+            path, line = locate_finding(first.result, first.place)
+            case.attrib |= {"file": make_printable(relate_to_root(path)), "line": str(line)}
         if outcome is None:
             ElementTree.SubElement(case, "system-out").text = text
         else:
-            what = ": ".join(printable(text) for text in (result.property, result.message) if text)
+            what = ": ".join(make_printable(text) for text in (result.property, result.message) if text)
             ElementTree.SubElement(case, outcome, type=result.verdict.value, message=what).text = text
     ElementTree.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)
 
 
-def _lines(result: Result) -> list[str]:
-    if summary_of(result):
-        return exploration_lines(result)
+def _format_by_kind(result: Result) -> list[str]:
+    if summarize_hazards(result):
+        return format_exploration(result)
     if result.kind == "operator":
-        return operator_lines(result)
+        return format_operator_result(result)
     if isinstance(result.details, ComponentDetails):
-        return component_lines(result)
+        return format_component_result(result)
     if isinstance(result.details, StoreDetails):
-        return store_lines(result)
-    if not event_of(result):
-        return check_lines(result)
-    from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
+        return format_store_result(result)
+    if not get_manifests_event(result):
+        return format_check_result(result)
+    from kubeproof.conformance.report.manifests import format_closing_notes, format_manifests_result
 
-    return manifests_lines(result, verbose=True) + closing_lines([result], verbose=True)
+    return format_manifests_result(result, verbose=True) + format_closing_notes([result], verbose=True)

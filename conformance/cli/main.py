@@ -19,7 +19,7 @@ from typing import Any
 import click
 
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
-from kubeproof.conformance.report.results import COLOURED, printable
+from kubeproof.conformance.report.results import COLOURED, make_printable
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -67,7 +67,7 @@ def _run() -> int | None:
         error.show()
         code = INVALID_USE
     except InvalidInput as error:
-        click.echo(f"Error: {printable(str(error))}", err=True)
+        click.echo(f"Error: {make_printable(str(error))}", err=True)
         code = INVALID_USE
     except (click.Abort, KeyboardInterrupt):
         code = INTERRUPTED
@@ -78,7 +78,7 @@ def _run() -> int | None:
             message = f"cannot write the results: {error}"
         else:
             message = report_internal_error(error)
-        click.echo(f"kubeproof: {printable(message)}", err=True)
+        click.echo(f"kubeproof: {make_printable(message)}", err=True)
         code = INTERNAL_ERROR
     return code
 

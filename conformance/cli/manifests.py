@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubeproof.conformance.cli.options import cluster_option, engine_options, release_option
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option, release_option
 from kubeproof.conformance.cli.output import Job, Report, split_job
-from kubeproof.conformance.cli.progress import progress
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.cli.progress import open_progress_line
+from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 
@@ -70,7 +70,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--jobs", type=COUNT, metavar="N", help="Use N processes. Default: one for each processor.")
 @release_option
 @cluster_option
-@engine_options
+@add_engine_options
 def manifests(
     always: Sequence[str],
     eventually: Sequence[str],
@@ -94,31 +94,33 @@ def manifests(
       kubectl get nodes,deploy,sts,ds,pods,pdb,svc,pvc,pv,sc -A -o yaml | kubeproof manifests - --event drain
       kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
     """
-    from kubeproof.conformance.scenarios.project import expectations, read_project
-    from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
+    from kubeproof.conformance.scenarios.project import read_expectations, read_project
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
-    from kubeproof.conformance.workers.processes import processes
+    from kubeproof.conformance.workers.processes import make_local_executor
 
     wanted = Settings(**settings)
 
     def explore_events(limits: Limits) -> list[Result]:
-        from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
+        from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
 
-        invariants, accepted = expectations(Path())
+        invariants, accepted = read_expectations(Path())
         if project := read_project(Path()):
             wanted.kinds = project.kinds
             wanted.release = wanted.release or project.release
-        invariants += invariants_in_options(always, eventually)
-        executor = cluster or processes(jobs or available_processors())
-        with _progress() as show:
-            return results_of(
+        invariants += parse_invariant_options(always, eventually)
+        executor = cluster or make_local_executor(jobs or available_processors())
+        with _show_search_progress() as show:
+            return check_applications(
                 wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
             )
 
-    return report.work(event_jobs(wanted.subject, explore_events, None if report.as_json else click.echo, verbose=verbose))
+    return report.run_jobs(
+        generate_event_jobs(wanted.subject, explore_events, None if report.as_json else click.echo, verbose=verbose)
+    )
 
 
-def event_jobs(
+def generate_event_jobs(
     subject: str,
     results: Callable[[Limits], list[Result]],
     close: Callable[[str], object] | None,
@@ -130,7 +132,7 @@ def event_jobs(
 
     After the last job, `close` is called with each line that is about all events. Unless the input `is_alone`, results name it.
     """
-    from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
+    from kubeproof.conformance.report.manifests import format_closing_notes, format_manifests_result
 
     found: list[Result] = []
 
@@ -139,19 +141,19 @@ def event_jobs(
         return found
 
     def format_event(result: Result) -> list[str]:
-        return manifests_lines(result, verbose, is_named=not is_alone or result.subject != subject)
+        return format_manifests_result(result, verbose, is_named=not is_alone or result.subject != subject)
 
     yield from split_job("manifests", subject, collect, format_event)
     if found and close is not None:
-        for line in closing_lines(found):
-            close(printable(line))
+        for line in format_closing_notes(found):
+            close(make_printable(line))
 
 
 @contextmanager
-def _progress() -> Iterator[Callable[[int, int], None]]:
+def _show_search_progress() -> Iterator[Callable[[int, int], None]]:
     """Show how many searches have finished: on a terminal all the time, and in a log now and then."""
     due = time.monotonic() + PROGRESS_PERIOD_S
-    with progress() as show:
+    with open_progress_line() as show:
 
         def count(done: int, total: int) -> None:
             nonlocal due

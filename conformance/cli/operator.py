@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.cli.options import cluster_option, engine_options, parse_pattern, release_option
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option, parse_pattern, release_option
 from kubeproof.conformance.cli.output import Job, Report
-from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, words_of
-from kubeproof.conformance.report.operators import operator_lines
+from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, split_command
+from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import Result
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
+def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options of a campaign, and those of every engine. The command receives Options and a Report."""
 
     @click.option(
@@ -58,7 +58,7 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same command has passed.")
     @release_option
     @cluster_option
-    @engine_options
+    @add_engine_options
     @wraps(command)
     def with_options(
         faults: int,
@@ -99,7 +99,7 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
 @click.option(
     "--accept", "groups", multiple=True, metavar="GROUP", help="Record in the plan that this effect is intended. Repeatable."
 )
-@campaign_options
+@add_campaign_options
 def operator(
     plan: str,
     command: tuple[str, ...],
@@ -132,27 +132,27 @@ def operator(
             return 0
     configured = None
     if not command:
-        configured = _configured(plan)
+        configured = _find_entry(plan)
         context = click.get_current_context()
         if context.get_parameter_source("faults") is ParameterSource.DEFAULT and not context.params["pairs"]:
             options = options._replace(faults=configured.faults)
         if context.get_parameter_source("patience") is ParameterSource.DEFAULT:
             options = options._replace(patience_s=configured.patience)
-        command = (*words_of(configured.command),)
+        command = (*split_command(configured.command),)
         service_account = service_account or configured.service_account
         stubs = stubs or (*configured.stubs,)
         network = network or configured.network
     options = _add_releases(options, configured)
-    job = _job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
-    return report.judge(job.kind, [plan], job.judge, job.lines)
+    job = _make_job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
+    return report.check_all(job.kind, [plan], job.judge, job.lines)
 
 
-def configured_job(configured: Configured, out: Path | None, cluster: Cluster | None, release: Release | None = None) -> Job:
+def make_operator_job(configured: Configured, out: Path | None, cluster: Cluster | None, release: Release | None = None) -> Job:
     """Return the job of `kubeproof verify` for an entry of `operators`."""
     folder = None if out is None else str(out / re.sub(r"\W+", "-", configured.plan).strip("-"))
     options = Options(configured.faults, configured.service_account, configured.patience, out=folder, cluster=cluster)
     options = _add_releases(options._replace(release=release), configured)
-    return _job(configured.plan, configured.command, options, configured.network, configured.stubs)
+    return _make_job(configured.plan, configured.command, options, configured.network, configured.stubs)
 
 
 def _add_releases(options: Options, configured: Configured | None) -> Options:
@@ -165,7 +165,7 @@ def _add_releases(options: Options, configured: Configured | None) -> Options:
     return options._replace(default_release=read_release(project.release)) if project else options
 
 
-def _configured(plan: str) -> Configured:
+def _find_entry(plan: str) -> Configured:
     """Return the configuration's entry for a plan. Raises UsageError unless there is exactly one."""
     from kubeproof.conformance.scenarios.project import read_project
 
@@ -178,12 +178,14 @@ def _configured(plan: str) -> Configured:
     return found[0]
 
 
-def _job(plan: str, command: str | Sequence[str], options: Options, network: str, stubs: Sequence[str]) -> Job:
+def _make_job(plan: str, command: str | Sequence[str], options: Options, network: str, stubs: Sequence[str]) -> Job:
     def check_plan(file: str, limits: Limits) -> Result:
         from kubeproof.conformance.operators.result import check_operator
 
         surroundings = Surroundings.parse(network, stubs)
-        with progress() as show:
-            return check_operator(file, words_of(command), options._replace(progress=show, surroundings=surroundings), limits)
+        with open_progress_line() as show:
+            return check_operator(
+                file, split_command(command), options._replace(progress=show, surroundings=surroundings), limits
+            )
 
-    return Job("operator", plan, check_plan, operator_lines)
+    return Job("operator", plan, check_plan, format_operator_result)

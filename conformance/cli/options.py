@@ -1,8 +1,8 @@
 """The click options that several commands share, so that they are spelled and behave alike everywhere.
 
-Three decorators build on each other: `report_options` adds `--json` and the result files, `limit_options` also the limits of
-time and memory, and `engine_options` also `--require`. Instead of all these values, the command receives one Report
-(output.py). Result files are opened before the work starts, so that an unwritable path fails early.
+Three decorators build on each other: `add_report_options` adds `--json` and the result files, `add_limit_options` also the
+limits of time and memory, and `add_engine_options` also `--require`. Instead of all these values, the command receives one
+Report (output.py). Result files are opened before the work starts, so that an unwritable path fails early.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ import click
 from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.cli.annotations import annotate
-from kubeproof.conformance.cli.completion import completing
+from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.report import require_extra, write_report
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.impl.release import SUPPORTED, Release
@@ -50,17 +50,17 @@ class OneOf(click.ParamType):  # type: ignore[type-arg] # generic only since cli
         return value
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-        return completing(self._names)(ctx, param, incomplete)
+        return make_completer(self._names)(ctx, param, incomplete)
 
 
 _result_file = click.Path(dir_okay=False)
 
 
-def _nothing(_result: Result) -> None:
+def _skip_annotation(_result: Result) -> None:
     """Outside of CI the results are all that is printed."""
 
 
-def report_options(command: Callable[..., int]) -> Callable[..., int]:
+def add_report_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options for reporting results. The command receives a Report."""
 
     @click.option("--json", "as_json", is_flag=True, help="JSON Lines on stdout, one result object for each input.")
@@ -85,8 +85,8 @@ def report_options(command: Callable[..., int]) -> Callable[..., int]:
             files = []
             for option, path, write in writers:
                 if path is not None:
-                    files.append((write, stack.enter_context(replacing(path, option))))
-            annotator = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _nothing
+                    files.append((write, stack.enter_context(write_atomically(path, option))))
+            annotator = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _skip_annotation
             return command(report=Report(as_json, tuple(files), annotator, time_limit, memory_limit, required), **arguments)
 
     return reporting
@@ -98,15 +98,15 @@ def _write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
     write_junit(file, results)
 
 
-def engine_options(command: Callable[..., int]) -> Callable[..., int]:
+def add_engine_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options of every engine that checks properties."""
     help_ = "The verdict is `unknown` unless this property was checked. Repeatable."
-    return click.option("--require", "required", multiple=True, metavar="PROPERTY", help=help_)(limit_options(command))
+    return click.option("--require", "required", multiple=True, metavar="PROPERTY", help=help_)(add_limit_options(command))
 
 
-def limit_options(command: Callable[..., int]) -> Callable[..., int]:
+def add_limit_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options for limits, and those for reporting results."""
-    command = report_options(command)
+    command = add_report_options(command)
     for option in (
         click.option(
             "--memory-limit", type=click.FloatRange(min=1), metavar="MB", help="Stop with `unknown` above this resident size."
@@ -137,7 +137,7 @@ def parse_pattern(_context: click.Context, _parameter: click.Parameter, text: st
         raise click.BadParameter(f"expected a regular expression: {error}") from None
 
 
-def _joined(_context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:
+def _connect_to_ray(_context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:
     if address is None:
         return None
     from kubeproof.conformance.workers.cluster import Cluster
@@ -153,11 +153,15 @@ release_option = click.option(
     "--release",
     metavar="VERSION",
     callback=_parse_release,
-    shell_complete=completing(lambda: SUPPORTED),
+    shell_complete=make_completer(lambda: SUPPORTED),
     help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. Default: a mix of them.",
 )
 cluster_option = click.option(
-    "--ray", "cluster", metavar="ADDRESS", callback=_joined, help="Distribute the work over a ray cluster: HOST:PORT or `auto`."
+    "--ray",
+    "cluster",
+    metavar="ADDRESS",
+    callback=_connect_to_ray,
+    help="Distribute the work over a ray cluster: HOST:PORT or `auto`.",
 )
 out_option = click.option(
     "--out",

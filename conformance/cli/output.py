@@ -19,14 +19,19 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
-from kubeproof.conformance.report.results import Lines, lines_for_people, printable
+from kubeproof.conformance.report.results import ResultFormatter, format_result, make_printable
 from kubeproof.conformance.run.details.campaign import CampaignDetails, PlanViolation
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
 from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.internal_errors import PREFIX, report_internal_error
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import names_of, requiring, substantiated, unmatched
+from kubeproof.conformance.run.properties import (
+    list_property_ids,
+    reject_vacuous_pass,
+    report_unmatched_requirements,
+    require_properties,
+)
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
@@ -36,12 +41,12 @@ if TYPE_CHECKING:
 INTERNAL_ERROR = 4
 
 
-def row(*cells: tuple[object, int]) -> str:
+def format_row(*cells: tuple[object, int]) -> str:
     """Return a line of a table from values and their widths. Texts are aligned to the left, and numbers to the right."""
     texts = []
     for value, width in cells:
         if isinstance(value, str):
-            texts.append(printable(value).ljust(width))
+            texts.append(make_printable(value).ljust(width))
         elif value is None:
             texts.append("-".rjust(width))
         else:
@@ -49,7 +54,7 @@ def row(*cells: tuple[object, int]) -> str:
     return "  ".join(texts).rstrip()
 
 
-def place_of(result: Result, place: Place | None = None) -> tuple[str, int]:
+def locate_finding(result: Result, place: Place | None = None) -> tuple[str, int]:
     """Return the file and line at which CI shows a result, or its finding at `place`. Line 1 stands for the whole file.
 
     A scenario or a model is shown at its own file, which is in the repository, and not at its counterexample.
@@ -92,7 +97,7 @@ class Finding(NamedTuple):
     """The lines that follow the message."""
 
 
-def findings_of(result: Result) -> list[Finding]:
+def list_findings(result: Result) -> list[Finding]:
     """Return a finding for each violation, if each has a file of its own. Otherwise the result is its only finding."""
     details = result.details
     if isinstance(details, BugDetails):
@@ -114,7 +119,7 @@ def _make_finding(result: Result, violation: ManifestViolation | PlanViolation) 
     return Finding(replace(result, property=violation.property, message=violation.message), place, story)
 
 
-Judge = Callable[[str, Limits], Result]
+CheckInput = Callable[[str, Limits], Result]
 
 
 class Job(NamedTuple):
@@ -122,10 +127,10 @@ class Job(NamedTuple):
 
     kind: str
     subject: str
-    judge: Judge
-    lines: Lines = lines_for_people
+    judge: CheckInput
+    lines: ResultFormatter = format_result
 
-    def result(self, limits: Limits) -> Result:
+    def run(self, limits: Limits) -> Result:
         """Check the input. An exception inside the engine is our bug, and says nothing about the input: the verdict is
         `unknown`.
         """
@@ -138,7 +143,7 @@ class Job(NamedTuple):
             return Result(self.subject, self.kind, Verdict.UNKNOWN, message=report_internal_error(error))
 
 
-def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: Lines) -> Iterator[Job]:
+def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: ResultFormatter) -> Iterator[Job]:
     """Yield a job for each result of an input that has several. Each job must have run before the next is requested.
 
     The first job computes all results, so that its exceptions are handled like those of any job.
@@ -174,12 +179,12 @@ class Report:
     required: tuple[str, ...] = ()
     is_single: bool = False
 
-    def judge(
+    def check_all(
         self,
         kind: str,
         subjects: Sequence[str],
-        judge: Judge,
-        lines: Lines = lines_for_people,
+        judge: CheckInput,
+        lines: ResultFormatter = format_result,
         executor: Executor | None = None,
     ) -> int:
         """Check inputs of one kind, in parallel if there is an executor, and return the exit code.
@@ -192,44 +197,47 @@ class Report:
             from kubeproof.conformance.scenarios.ahead import Ahead
 
             judged = Ahead(kind, judge, subjects, lambda: Limits(self.time_limit, self.memory_limit), executor)
-            return report.work(Job(kind, subject, lambda each, _: judged(each), lines) for subject in subjects)
-        return report.work(Job(kind, subject, judge, lines) for subject in subjects)
+            return report.run_jobs(Job(kind, subject, lambda each, _: judged(each), lines) for subject in subjects)
+        return report.run_jobs(Job(kind, subject, judge, lines) for subject in subjects)
 
-    def work(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
+    def run_jobs(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
         """Run one job after the other, print each result immediately, and return the exit code of them all.
 
         Without `limits`, those of the command line apply to each job.
         """
         limits = limits or (lambda: Limits(self.time_limit, self.memory_limit))
-        return self.end([self.print(job.result(limits()), job.lines) for job in jobs])
+        return self.end([self.print(job.run(limits()), job.lines) for job in jobs])
 
-    def print(self, result: Result, lines: Lines = lines_for_people) -> Result:
+    def print(self, result: Result, lines: ResultFormatter = format_result) -> Result:
         """Print a result, and return it as printed."""
-        result = self.final(result)
+        result = self.apply_requirements(result)
         print(json.dumps(result.as_json()) if self.as_json else "\n".join(lines(result)), flush=True)
         self.annotate(result)
         return result
 
-    def final(self, result: Result) -> Result:
+    def apply_requirements(self, result: Result) -> Result:
         """Return the result as it is reported: it does not hold if it has checked less than is required."""
-        if counted_as(result) is not Verdict.HOLDS:
+        if decide_ci_verdict(result) is not Verdict.HOLDS:
             return result
-        known = names_of(result)
+        known = list_property_ids(result)
         required = [translate_id(name, known) for name in self.required]
-        return requiring(substantiated(result), [name for name in required if self.is_single or name in known])
+        return require_properties(reject_vacuous_pass(result), [name for name in required if self.is_single or name in known])
 
     def end(self, results: Sequence[Result]) -> int:
         """Finish the output after all results, and return the exit code."""
         if not self.is_single:
-            known = {name for result in results for name in names_of(result)}
-            results = [*results, *map(self.print, unmatched([translate_id(name, known) for name in self.required], results))]
+            known = {name for result in results for name in list_property_ids(result)}
+            results = [
+                *results,
+                *map(self.print, report_unmatched_requirements([translate_id(name, known) for name in self.required], results)),
+            ]
         for write, file in self.files:
             write(file, results)
         has_internal_error = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(PREFIX) for each in results)
-        return INTERNAL_ERROR if has_internal_error else exit_code(map(counted_as, results))
+        return INTERNAL_ERROR if has_internal_error else exit_code(map(decide_ci_verdict, results))
 
 
-def counted_as(result: Result) -> Verdict:
+def decide_ci_verdict(result: Result) -> Verdict:
     """Return the verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
     details = result.details
     misses_violation = False

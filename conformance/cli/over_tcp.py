@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import sys
 
-from kubeproof.conformance.explore.plain import broken
+from kubeproof.conformance.explore.plain import find_violated_invariant
 from kubeproof.conformance.nodes.cluster import Cluster
 from kubeproof.conformance.nodes.pysyncobj.node import PySyncObj
 from kubeproof.conformance.run.limits import Limits
@@ -23,7 +23,7 @@ def retake(path: str) -> str:
 
     Raises InvalidInput if it is not a Run of PySyncObj, or diverges.
     """
-    scenario, numbers = recorded.scenario_of(RunReader[object](path).header)
+    scenario, numbers = recorded.read_header(RunReader[object](path).header)
     model = scenario.model()
     system = model.system
     if not isinstance(system, Cluster) or not isinstance(system.node, PySyncObj):
@@ -32,7 +32,7 @@ def retake(path: str) -> str:
         raise InvalidInput(path, 1, "options.size.capacity: expected members that are connected, as over TCP")
     steps = list(recorded.take(model, numbers, Limits()))
     system.node.retake([steps], over_tcp=True)
-    violated = broken(model, steps[-1][1]) if steps else None
+    violated = find_violated_invariant(model, steps[-1][1]) if steps else None
     return f"{system.node.name}: all {len(steps)} steps again over TCP; {f'{violated.id} is broken' if violated else 'all holds'}"
 
 

@@ -21,7 +21,7 @@ from kubeproof.conformance.scenarios.project import FILE, OWN_FILE
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Tree, read_tree
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, SUFFIXES
-from kubeproof.conformance.systems.kubernetes.inputs.locating import Written, locate_in_chart
+from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
 
 PLACE = re.compile(r"(.+?)(?::(\d+))?: ")
 """How a message about bad input starts."""
@@ -34,10 +34,10 @@ def locate_result(result: Result, place: Place | None = None) -> Location:
         place = next(places, Place("", result.subject, None))
     named = Location(place.file, place.line or 1)
     fallback = Location(place.source, 1) if place.source else named
-    return next((each for each in _guess(result, named, place) if os.path.isfile(each.file)), fallback)
+    return next((each for each in _list_candidates(result, named, place) if os.path.isfile(each.file)), fallback)
 
 
-def _guess(result: Result, named: Location, place: Place) -> Iterator[Location]:
+def _list_candidates(result: Result, named: Location, place: Place) -> Iterator[Location]:
     yield named
     if place.what:  # The manifests came through a pipe or from a command.
         kind, _, name = place.what.partition(" ")
@@ -77,5 +77,5 @@ def _read_repository(root: Path) -> Tree:
 
 
 @cache
-def _index_objects(root: Path) -> Written:
-    return Written(_read_repository(root).files)
+def _index_objects(root: Path) -> SourceIndex:
+    return SourceIndex(_read_repository(root).files)

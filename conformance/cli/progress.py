@@ -14,7 +14,7 @@ from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_lin
 
 
 @contextmanager
-def progress() -> Iterator[Callable[[str], None] | None]:
+def open_progress_line() -> Iterator[Callable[[str], None] | None]:
     """Yield a function that replaces the text of the line, or None if stderr is not a terminal."""
     if not sys.stderr.isatty():
         yield None

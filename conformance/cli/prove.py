@@ -13,31 +13,31 @@ from typing import TYPE_CHECKING
 import click
 from msgspec import UNSET
 
-from kubeproof.conformance.cli.completion import completing
-from kubeproof.conformance.cli.options import cluster_option, engine_options
-from kubeproof.conformance.cli.output import Report, row
-from kubeproof.conformance.cli.progress import progress
-from kubeproof.conformance.report.results import INDENT, coloured, printable
+from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option
+from kubeproof.conformance.cli.output import Report, format_row
+from kubeproof.conformance.cli.progress import open_progress_line
+from kubeproof.conformance.report.results import INDENT, format_verdict, make_printable
 from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.properties import counted
+from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.proofs.work import Progress
     from kubeproof.conformance.workers.cluster import Cluster
 
-NAME = 44
+NAME_WIDTH = 44
 
 
-def _names() -> tuple[str, ...]:
+def _list_specification_names() -> tuple[str, ...]:
     from kubeproof.models.catalogue import NAMES
 
     return NAMES
 
 
 @click.command()
-@click.argument("specs", metavar="SPEC...", nargs=-1, shell_complete=completing(_names))
+@click.argument("specs", metavar="SPEC...", nargs=-1, shell_complete=make_completer(_list_specification_names))
 @click.option("--property", "property_", metavar="NAME", help="Prove only this property and its dependencies.")
 @click.option("--jobs", type=click.IntRange(min=1), metavar="N", help="Use N processes. Default: one for each processor.")
 @click.option("--mutants", is_flag=True, help="Check incorrect protocols instead: each must violate the expected property.")
@@ -45,7 +45,7 @@ def _names() -> tuple[str, ...]:
 @click.option("--second-opinion", is_flag=True, help="Check every obligation with cvc5, too.")
 @click.option("--update-hints", is_flag=True, help="Prove without hints, and save the hypotheses used as new hints.")
 @cluster_option
-@engine_options
+@add_engine_options
 def prove(
     specs: tuple[str, ...],
     property_: str | None,
@@ -70,31 +70,31 @@ def prove(
       kubeproof prove --mutants
     """
     from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
-    from kubeproof.conformance.proofs.custom_file import names_file
+    from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.second_opinion import satisfiable, solver_name
-    from kubeproof.conformance.proofs.work import How, no_progress
+    from kubeproof.conformance.proofs.second_opinion import check_satisfiability, require_cvc5
+    from kubeproof.conformance.proofs.work import ProofOptions, ignore_progress
     from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
-    from kubeproof.conformance.workers.processes import processes
+    from kubeproof.conformance.workers.processes import make_local_executor
     from kubeproof.models import catalogue
 
     if mutants and (property_ or second_opinion):
         raise click.UsageError("expected no --property or --second-opinion with --mutants")
-    if (cluster or update_hints) and any(map(names_file, specs)):
+    if (cluster or update_hints) and any(map(is_file_name, specs)):
         raise click.UsageError("expected no --ray or --update-hints with a file")
     if second_opinion:
         try:
-            solver_name()
+            require_cvc5()
         except InvalidInput as error:
             raise click.UsageError(str(error)) from None
     names = specs or catalogue.NAMES
-    lines = mutant_lines if mutants else proof_lines
-    with progress() as show:
+    lines = format_mutant if mutants else format_proof
+    with open_progress_line() as show:
         hints = {} if update_hints and not mutants else load_hints(set(names) & set(catalogue.NAMES))
-        opinion = satisfiable if second_opinion else None
-        on_progress = no_progress if show is None else _counted(show)
-        executor = cluster or processes(jobs or available_processors())
-        how = How(executor, hints, update_hints, opinion, on_progress, resumes=True)
+        opinion = check_satisfiability if second_opinion else None
+        on_progress = ignore_progress if show is None else _make_counter(show)
+        executor = cluster or make_local_executor(jobs or available_processors())
+        how = ProofOptions(executor, hints, update_hints, opinion, on_progress, resumes=True)
         limits = Limits(report.time_limit, report.memory_limit)
         aliases = find_ids(property_ or "")
         pending = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
@@ -111,7 +111,7 @@ def prove(
 
 
 @click.command()
-@click.argument("name", metavar="SPEC", shell_complete=completing(_names))
+@click.argument("name", metavar="SPEC", shell_complete=make_completer(_list_specification_names))
 @click.option(
     "--tla",
     "folder",
@@ -129,33 +129,35 @@ def spec(name: str, folder: Path | None) -> int:
       kubeproof spec raft
       kubeproof spec replica_set --tla tla
     """
-    from kubeproof.conformance.proofs.describe import described
+    from kubeproof.conformance.proofs.describe import describe_specification
     from kubeproof.conformance.proofs.tla import export
-    from kubeproof.conformance.proofs.work import specification
+    from kubeproof.conformance.proofs.work import load_specification
 
     if folder is None:
-        click.echo("\n".join(described(specification(name))))
+        click.echo("\n".join(describe_specification(load_specification(name))))
         return 0
     for path in export(name, folder):
         click.echo(f"wrote {path}")
     return 0
 
 
-def _counted(show: Callable[[str], None]) -> Progress:
+def _make_counter(show: Callable[[str], None]) -> Progress:
     return lambda done, total: show(f"{done:,} of {total:,}")
 
 
-def proof_lines(result: Result, explain: bool) -> list[str]:
+def format_proof(result: Result, explain: bool) -> list[str]:
     """Return a property with its obligations and the solver's time. With `explain`, add its sentence and dependencies."""
     details = result.details
     if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
-        return [f"{coloured(result.verdict)}  {printable(result.message)}"]
+        return [f"{format_verdict(result.verdict)}  {make_printable(result.message)}"]
     counts = [(details.obligations, 6), ("obligations", 0), (details.proved, 6), ("proved", 0)]
     if details.steps is not UNSET:  # A run has refuted it.
         counts = [(details.steps, 6), ("steps      ", 0), ("", 6), ("      ", 0)]
     confirmed = "" if details.confirmed is UNSET else f"{details.confirmed:,} confirmed"
-    cells = row((result.subject, NAME), *counts, (counted(result), 0), (f"{result.seconds:6.1f} s  {confirmed}", 0))
-    lines = [f"{coloured(result.verdict)}  {cells}", *_wrong(result)]
+    cells = format_row(
+        (result.subject, NAME_WIDTH), *counts, (format_property_counts(result), 0), (f"{result.seconds:6.1f} s  {confirmed}", 0)
+    )
+    lines = [f"{format_verdict(result.verdict)}  {cells}", *_format_failure(result)]
     if explain:
         lines += [INDENT + line for line in _explain_proof(details)]
     return lines
@@ -176,19 +178,19 @@ def _explain_proof(details: ProofDetails) -> Iterator[str]:
         yield f"outside EPR: {obligation}"
 
 
-def mutant_lines(result: Result, explain: bool) -> list[str]:
+def format_mutant(result: Result, explain: bool) -> list[str]:
     """Return an incorrect protocol and the property that it violates. With `explain`, add the reason."""
     details = result.get_details(MutantDetails)
     outcome = "as expected" if result.verdict is details.expected else "NOT AS EXPECTED"
-    cells = row((result.subject, 56), (result.property or "nothing breaks", 30))
-    lines = [f"{coloured(result.verdict)}  {cells}  {outcome}", *_wrong(result, explain)]
+    cells = format_row((result.subject, 56), (result.property or "nothing breaks", 30))
+    lines = [f"{format_verdict(result.verdict)}  {cells}  {outcome}", *_format_failure(result, explain)]
     if explain and details.sentence:
         lines.append(INDENT + details.sentence)
     return lines
 
 
-def _wrong(result: Result, show_picture: bool = True) -> list[str]:
-    lines = [f"{INDENT}{printable(result.message)}"] if result.message else []
+def _format_failure(result: Result, show_picture: bool = True) -> list[str]:
+    lines = [f"{INDENT}{make_printable(result.message)}"] if result.message else []
     if show_picture and result.verdict is not Verdict.HOLDS:
         lines += [INDENT + line for line in result.get_details(SolverDetails).picture or ()]
     return lines

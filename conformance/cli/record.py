@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.report.results import make_printable
 
 if TYPE_CHECKING:
     from kubeproof.conformance.record.etcd.endpoint import Security
@@ -100,7 +100,7 @@ def record_etcd(
         done = record_running(endpoint, plan, out, security) if endpoint else record(binary, plan, format_, scenario, out)
     except CannotBeRecorded as problem:
         raise click.ClickException(str(problem)) from None
-    click.echo(f"{printable(out)}: {done.text}", err=is_standard_output(out))
+    click.echo(f"{make_printable(out)}: {done.text}", err=is_standard_output(out))
     return 0 if done.as_expected else 1
 
 
@@ -131,8 +131,8 @@ def record_control_plane(
         raise click.BadParameter("expected less than a year", param_hint="--seconds")
     done = record(kubeconfig, out, seconds, contexts, all_fields=all_fields)
     for gap in done.gaps:
-        click.echo(f"Warning: {printable(gap)}", err=True)
-    click.echo(f"{printable(out)}: {done.lines:,} lines from {', '.join(map(printable, done.servers))}")
+        click.echo(f"Warning: {make_printable(gap)}", err=True)
+    click.echo(f"{make_printable(out)}: {done.lines:,} lines from {', '.join(map(make_printable, done.servers))}")
     return 0
 
 
@@ -156,5 +156,5 @@ def record_kubernetes(kubeconfig: str, context: str | None, story: str | None, o
     from kubeproof.conformance.record.output import is_standard_output
 
     done = record(kubeconfig, story or EVERYDAY, out, context)
-    click.echo(f"{printable(out)}: {done.requests:,} requests to {done.server}", err=is_standard_output(out))
+    click.echo(f"{make_printable(out)}: {done.requests:,} requests to {done.server}", err=is_standard_output(out))
     return 0

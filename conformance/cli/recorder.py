@@ -13,7 +13,7 @@ from pathlib import Path
 import click
 
 from kubeproof.conformance.recorders import RECORDERS
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.report.results import make_printable
 
 
 @click.command()
@@ -35,12 +35,12 @@ def recorder(library: str, folder: Path) -> int:
     try:
         for path, source in sources.items():
             if path.exists() and path.read_bytes() != source:
-                raise click.ClickException(printable(f"{path} exists already: remove it, or name another folder"))
+                raise click.ClickException(make_printable(f"{path} exists already: remove it, or name another folder"))
         for path, source in sources.items():
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(source)
     except OSError as error:
-        raise click.ClickException(printable(f"cannot write to {error.filename or folder}: {error.strerror}")) from None
+        raise click.ClickException(make_printable(f"cannot write to {error.filename or folder}: {error.strerror}")) from None
     click.echo(f"Copied {', '.join(chosen.files)}.")
-    click.echo(printable(f"Next: {chosen.usage.format(folder=shlex.quote(str(folder)))}."))
+    click.echo(make_printable(f"Next: {chosen.usage.format(folder=shlex.quote(str(folder)))}."))
     return 0

@@ -12,11 +12,11 @@ from functools import partial
 
 import click
 
-from kubeproof.conformance.cli.options import engine_options
+from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import INDENT, lines_for_people
+from kubeproof.conformance.report.results import INDENT, format_result
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -25,7 +25,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
 @click.option("--model", metavar="FILE.py[:NAME]", help="The custom model, if the Run was made with one.")
 @click.option("--real", is_flag=True, help="Replay a Run of `explore failover` on the etcd and Kubernetes from the PATH.")
-@engine_options
+@add_engine_options
 def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: bool, report: Report) -> int:
     """Reproduce a recorded Run, and compare it.
 
@@ -44,28 +44,28 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: boo
         if node or model:
             raise click.UsageError("--real replays Runs of `explore failover`, which have no --node or --model")
         return _replay_on_real_components(runs, report)
-    return report.judge("replay", runs, partial(replayed, node=node, model=model), _lines)
+    return report.check_all("replay", runs, partial(check_replay, node=node, model=model), _format_replay)
 
 
 def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
     from kubeproof.conformance.conform.real.replay import RealCluster
-    from kubeproof.conformance.record.interruption import ended_by_signals
+    from kubeproof.conformance.record.interruption import interrupt_on_signals
 
-    with ended_by_signals(), closing(RealCluster()) as cluster:
-        return report.judge("replay", runs, cluster.replay)
+    with interrupt_on_signals(), closing(RealCluster()) as cluster:
+        return report.check_all("replay", runs, cluster.replay)
 
 
-def replayed(run: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
+def check_replay(run: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
     """Replay a Run. Its only property is that the same happens again."""
     from kubeproof.conformance.scenarios.replay import REPLAY
     from kubeproof.conformance.scenarios.replay import replay as replay_run
 
-    return about(replay_run(run, limits, node, model), REPLAY)
+    return set_only_property(replay_run(run, limits, node, model), REPLAY)
 
 
-def _lines(result: Result) -> list[str]:
+def _format_replay(result: Result) -> list[str]:
     """Return the result with an explicit success. For a counterexample, `holds` alone could be read as "the bug is fixed"."""
-    lines = lines_for_people(result)
+    lines = format_result(result)
     if result.verdict is Verdict.HOLDS:
         lines.insert(1, f"{INDENT}every event is as recorded")
     return lines

@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
-from kubeproof.conformance.cli.output import Finding, counted_as, findings_of, place_of
+from kubeproof.conformance.cli.output import Finding, decide_ci_verdict, list_findings, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
-from kubeproof.conformance.report.hazards import hazards_of, story_of_hazard
-from kubeproof.conformance.report.results import title_of
+from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards
+from kubeproof.conformance.report.results import format_title
 from kubeproof.conformance.run.details.exploration import ExploredHazard
-from kubeproof.conformance.run.properties import checked, counted, unchecked
+from kubeproof.conformance.run.properties import format_property_counts, list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
@@ -35,71 +35,76 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
     from importlib.metadata import version  # slow to import, and all commands import this module
 
-    failed = [finding for result in results if counted_as(result) in LEVELS for finding in findings_of(result)]
-    rules = [*{_rule(finding.result): _described(finding.result) for finding in failed}.values()]
-    hazards = [(result, hazard) for result in results for hazard in hazards_of(result)]
-    rules += {hazard.id: _hazard_rule(hazard) for _, hazard in hazards}.values()
+    failed = [finding for result in results if decide_ci_verdict(result) in LEVELS for finding in list_findings(result)]
+    rules = [*{_make_rule_id(finding.result): _describe_rule(finding.result) for finding in failed}.values()]
+    hazards = [(result, hazard) for result in results for hazard in list_reachable_hazards(result)]
+    rules += {hazard.id: _describe_hazard_rule(hazard) for _, hazard in hazards}.values()
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
-        {"subject": title_of(each), "verdict": each.verdict.value, "checked": [*checked(each)], "notChecked": unchecked(each)}
+        {
+            "subject": format_title(each),
+            "verdict": each.verdict.value,
+            "checked": [*list_checked(each)],
+            "notChecked": list_unchecked(each),
+        }
         for each in results
     ]
     run = {
         "tool": {"driver": driver},
-        "results": [*map(_shown, failed), *starmap(_hazard, hazards)],
+        "results": [*map(_describe_finding, failed), *starmap(_describe_hazard, hazards)],
         "properties": {"subjects": subjects},
     }
     file.write(json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2).encode())
 
 
-def _rule(result: Result) -> str:
+def _make_rule_id(result: Result) -> str:
     return f"{result.kind}/{result.property or result.verdict.value}"
 
 
-def _described(result: Result) -> dict[str, object]:
+def _describe_rule(result: Result) -> dict[str, object]:
     """Return a rule with the three texts that GitHub's code scanning requires."""
-    title, advice = _TEXTS[counted_as(result)]
+    title, advice = _TEXTS[decide_ci_verdict(result)]
     short = title.format(result.property or "A property")
     texts = {"shortDescription": short, "fullDescription": f"{short} in a kubeproof {result.kind}.", "help": advice}
-    return {"id": _rule(result), **{name: {"text": text} for name, text in texts.items()}}
+    return {"id": _make_rule_id(result), **{name: {"text": text} for name, text in texts.items()}}
 
 
-def _shown(finding: Finding) -> dict[str, object]:
+def _describe_finding(finding: Finding) -> dict[str, object]:
     result = finding.result
-    path, line = place_of(result, finding.place)
-    location = {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}
-    what = f"{title_of(result)}: {result.message or result.property or result.verdict.value}"
-    if counts := counted(result):
+    path, line = locate_finding(result, finding.place)
+    location = {"artifactLocation": {"uri": _make_uri(path)}, "region": {"startLine": line}}
+    what = f"{format_title(result)}: {result.message or result.property or result.verdict.value}"
+    if counts := format_property_counts(result):
         what += f" ({counts})"
     return {
-        "ruleId": _rule(result),
-        "level": LEVELS[counted_as(result)],
+        "ruleId": _make_rule_id(result),
+        "level": LEVELS[decide_ci_verdict(result)],
         "message": {"text": "\n".join([what, *finding.story])},
         "locations": [{"physicalLocation": location}],
     }
 
 
-def _hazard_rule(hazard: ExploredHazard) -> dict[str, object]:
+def _describe_hazard_rule(hazard: ExploredHazard) -> dict[str, object]:
     advice = f"Prevented by: {hazard.prevention or 'not known'}. --forbid {hazard.id} makes it a violation."
     texts = {"shortDescription": f"{hazard.id} is reachable", "fullDescription": hazard.sentence, "help": advice}
     return {"id": f"hazard/{hazard.id}", **{name: {"text": text} for name, text in texts.items()}}
 
 
-def _hazard(result: Result, hazard: ExploredHazard) -> dict[str, object]:
+def _describe_hazard(result: Result, hazard: ExploredHazard) -> dict[str, object]:
     """Return a warning at the user's scenario file, or else at the last step in the hazard's Run."""
-    path, line = place_of(result)
+    path, line = locate_finding(result)
     if hazard.run and not os.path.isfile(path):
         path = hazard.run
         line = hazard.line or 1
     return {
         "ruleId": f"hazard/{hazard.id}",
         "level": "warning",
-        "message": {"text": "\n".join([f"{result.subject}: {hazard.sentence}", *story_of_hazard(hazard)])},
-        "locations": [{"physicalLocation": {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}}],
+        "message": {"text": "\n".join([f"{result.subject}: {hazard.sentence}", *explain_hazard(hazard)])},
+        "locations": [{"physicalLocation": {"artifactLocation": {"uri": _make_uri(path)}, "region": {"startLine": line}}}],
     }
 
 
-def _uri(path: str) -> str:
+def _make_uri(path: str) -> str:
     """Return a path as a URI reference (SARIF 2.1.0, section 3.10.1)."""
     shown = Path(relate_to_root(path))
     return shown.as_uri() if shown.is_absolute() else quote(os.fsencode(shown))

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import click
 
-from kubeproof.conformance.cli.options import limit_options, release_option
+from kubeproof.conformance.cli.options import add_limit_options, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.report.results import format_result, make_printable
 from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
@@ -38,7 +38,7 @@ from kubeproof.impl.release import MIXED, Release
 @click.option("--plugins", metavar="FILE.py", help="Custom plugins.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @release_option
-@limit_options
+@add_limit_options
 def schedule(
     first: tuple[str, ...],
     more: tuple[str, ...],
@@ -59,13 +59,13 @@ def schedule(
       kubeproof schedule --cluster nodes.yaml pods.yaml --pod default/web
     """
     from kubeproof.conformance.schedule.placement import place
-    from kubeproof.conformance.schedule.table import table
+    from kubeproof.conformance.schedule.table import format_table
 
     def format_placement(result: Result) -> list[str]:
-        rows = table(result.details) if isinstance(result.details, PlacementDetails) else []
-        return [*lines_for_people(result), *map(printable, rows)]
+        rows = format_table(result.details) if isinstance(result.details, PlacementDetails) else []
+        return [*format_result(result), *map(make_printable, rows)]
 
     def place_pod(wanted: str, limits: Limits) -> Result:
         return place([*first, *more], wanted, config, limits, plugins, without_bugs=without_bugs, release=release or MIXED)
 
-    return report.judge("placement", [pod], place_pod, format_placement)
+    return report.check_all("placement", [pod], place_pod, format_placement)

@@ -26,9 +26,9 @@ import click
 from click.core import ParameterSource
 
 from kubeproof.conformance.cli.options import release_option
-from kubeproof.conformance.report.results import check_lines, printable
-from kubeproof.conformance.run.collector import without_collector
-from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.report.results import format_check_result, make_printable
+from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict, exit_code
 from kubeproof.conformance.serve import NODES_MAX
@@ -43,9 +43,9 @@ if TYPE_CHECKING:
     from kubeproof.impl.node.stand_in import Rule
 
 COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-manager"
-OF_ETCD = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
-MEANINGS = {
-    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "keep_values", "bugs", *OF_ETCD},
+ETCD_PARAMETERS = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
+ALLOWED_IN_MODE = {
+    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "keep_values", "bugs", *ETCD_PARAMETERS},
     "--masters": {
         "masters",
         "nodes",
@@ -63,18 +63,23 @@ MEANINGS = {
     },
 }
 """The parameters that each mode accepts."""
-NEED = {"bugs": "--masters or --etcd", "chaos": "--masters", "seed": "--masters", **dict.fromkeys(OF_ETCD, "--etcd")}
+REQUIRED_MODE = {
+    "bugs": "--masters or --etcd",
+    "chaos": "--masters",
+    "seed": "--masters",
+    **dict.fromkeys(ETCD_PARAMETERS, "--etcd"),
+}
 """The parameters that are accepted only in some modes, with those modes."""
 
 
-def _address(_context: click.Context, _parameter: click.Parameter, value: str) -> str:
+def _parse_address(_context: click.Context, _parameter: click.Parameter, value: str) -> str:
     try:
         return str(ip_address(value))
     except ValueError:
         raise click.BadParameter(f"expected an IP address, got {value!r}") from None
 
 
-def _rules(_context: click.Context, _parameter: click.Parameter, texts: tuple[str, ...]) -> list[Rule]:
+def _parse_image_rules(_context: click.Context, _parameter: click.Parameter, texts: tuple[str, ...]) -> list[Rule]:
     if not texts:
         return []
     from kubeproof.impl.node.stand_in import Rule
@@ -86,14 +91,14 @@ def _rules(_context: click.Context, _parameter: click.Parameter, texts: tuple[st
 
 
 @contextmanager
-def _extra_needed() -> Iterator[None]:
+def _explain_missing_extra() -> Iterator[None]:
     """Name the extra if one of its packages is missing."""
     try:
         yield
     except ModuleNotFoundError as missing:
         if (missing.name or "").partition(".")[0] not in ("cryptography", "httptools", "uvicorn"):
             raise
-        raise click.ClickException(f"kubeproof serve needs the extra `server`: {how_to_get('server')}") from None
+        raise click.ClickException(f"kubeproof serve needs the extra `server`: {format_install_command('server')}") from None
 
 
 class _Serve(click.Command):
@@ -102,7 +107,9 @@ class _Serve(click.Command):
         after = len(args) - args.index("--") - 1 if "--" in args else 0
         rest = super().parse_args(ctx, args)
         if len(command := ctx.params.get("command") or []) > after:
-            ctx.fail(f"Got unexpected extra argument ({printable(command[0])}): a command follows --, and --apply takes one path")
+            ctx.fail(
+                f"Got unexpected extra argument ({make_printable(command[0])}): a command follows --, and --apply takes one path"
+            )
         return rest
 
 
@@ -114,7 +121,7 @@ class _Serve(click.Command):
     "rules",
     multiple=True,
     metavar="PATTERN=BEHAVIOR",
-    callback=_rules,
+    callback=_parse_image_rules,
     help="How containers of matching images behave: fails, unready, slow, unpullable, ..., or KEY=VALUE. Repeatable.",
 )
 @click.option(
@@ -145,7 +152,7 @@ class _Serve(click.Command):
 )
 @click.option("--kubeconfig", metavar="FILE", help="Where to write the kubeconfig. Default: a temporary file.")
 @click.option(
-    "--address", default="127.0.0.1", show_default=True, metavar="IP", callback=_address, help="The address to listen on."
+    "--address", default="127.0.0.1", show_default=True, metavar="IP", callback=_parse_address, help="The address to listen on."
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="The port to listen on. Default: a free one.")
 @click.option("--data", metavar="DIR", help="Keep the objects in this folder. Default: in memory.")
@@ -228,9 +235,9 @@ def serve(
     raise_limit_of_open_files()
     plan = None
     if masters:
-        from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
+        from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 
-        plan = plan_of(
+        plan = make_cluster_plan(
             masters, nodes, seed, [name for name in chaos.split(",") if name], bugs=bugs, option="--chaos", release=release
         )
     if etcd:
@@ -243,8 +250,8 @@ def serve(
     if plan:
         _serve_masters(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization)
         return 0
-    with _extra_needed(), without_collector():
-        from kubeproof.conformance.schedule.configuration import configured
+    with _explain_missing_extra(), pause_collector():
+        from kubeproof.conformance.schedule.configuration import load_configuration
         from kubeproof.conformance.serve import components, server
         from kubeproof.conformance.serve.destinations import Destinations
         from kubeproof.conformance.serve.manifests import read_manifests
@@ -253,15 +260,15 @@ def serve(
         gc.set_threshold(*GARBAGE_THRESHOLDS)
 
     def ready(url: str, config: Path) -> None:
-        click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
+        click.echo(f"{url} is ready: kubectl --kubeconfig {make_printable(str(config))} get namespaces")
 
-    with configured(config, plugins, Limits()) as configuration:
+    with load_configuration(config, plugins, Limits()) as configuration:
         options = server.Options(
             address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization, release=release or MIXED
         )
         options = options._replace(manifests=read_manifests(manifests), webhooks=Destinations.parse(services, networks))
         if not api_only:
-            control_plane = partial(components.control_plane, nodes, Random(), configuration, without, rules=rules)
+            control_plane = partial(components.assemble_control_plane, nodes, Random(), configuration, without, rules=rules)
             options = options._replace(components=control_plane, stand_in=StandIn(rules))
         if command:
             return _serve_command(options, command)
@@ -275,9 +282,9 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
         name = str(parameter.name)
         if context.get_parameter_source(name) is not ParameterSource.COMMANDLINE:
             continue
-        if mode and name not in MEANINGS[mode] and context.params[name] != ():
+        if mode and name not in ALLOWED_IN_MODE[mode] and context.params[name] != ():
             raise click.UsageError(f"{'a command' if name == 'command' else parameter.opts[0]} has no meaning with {mode}")
-        needed = NEED.get(name, "")
+        needed = REQUIRED_MODE.get(name, "")
         # With both --etcd and --masters the mode is --etcd, but the options of --masters apply, too.
         if needed and not (mode and mode in needed) and context.params["masters"] is None:
             raise click.UsageError(f"{parameter.opts[0]} needs {needed}")
@@ -286,13 +293,13 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
 def _serve_command(options: Options, command: Sequence[str]) -> int:
     """Run a command on a cluster, and check the Run. Returns the command's exit code, or that of the check if the former is 0."""
     from kubeproof.conformance.check import check_file
-    from kubeproof.conformance.record.interruption import ended_by_signals
-    from kubeproof.conformance.serve.background import IN_CLUSTER, running
+    from kubeproof.conformance.record.interruption import interrupt_on_signals
+    from kubeproof.conformance.serve.background import IN_CLUSTER, serve_in_background
     from kubeproof.conformance.serve.command import run_command
 
-    with ended_by_signals(), TemporaryDirectory(prefix="kubeproof-") as folder:
+    with interrupt_on_signals(), TemporaryDirectory(prefix="kubeproof-") as folder:
         complete = Path(options.complete_out or Path(folder, "run.ndjson"))
-        with running(options, complete) as cluster:
+        with serve_in_background(options, complete) as cluster:
             inherited = {name: value for name, value in os.environ.items() if name not in IN_CLUSTER}
             ended = run_command(command, inherited | cluster.environment)
         if ended.was_interrupted:
@@ -302,12 +309,14 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
             return ended.code
         result = check_file(str(cluster.run), None, Limits())
         if result.verdict is Verdict.UNKNOWN and cluster.run != complete:
-            click.echo(f"kubeproof serve: {printable(str(cluster.run))} needs its hidden values to be checked again", err=True)
+            click.echo(
+                f"kubeproof serve: {make_printable(str(cluster.run))} needs its hidden values to be checked again", err=True
+            )
             result = check_file(str(complete), None, Limits())
         if Path(result.subject).is_relative_to(folder):
             result = replace(result, subject="the recorded Run")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
-        click.echo("\n".join(check_lines(result)), err=True)
+        click.echo("\n".join(format_check_result(result)), err=True)
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     return ended.code or exit_code([result.verdict])
@@ -324,11 +333,11 @@ def _serve_masters(
     authorization: Authorization,
 ) -> None:
     """Serve a cluster with several control-plane nodes."""
-    with _extra_needed():
+    with _explain_missing_extra():
         from kubeproof.conformance.serve import masters
 
     def ready(urls: Mapping[str, str], config: Path) -> None:
-        command = f"kubectl --kubeconfig {printable(str(config))} --context {[*urls][-1]} get nodes"
+        command = f"kubectl --kubeconfig {make_printable(str(config))} --context {[*urls][-1]} get nodes"
         click.echo(f"{' '.join(urls.values())} are ready: {command}")
 
     masters.serve(masters.Options(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization), ready)
@@ -345,7 +354,7 @@ def _serve_etcd(
     keeps_values: bool,
 ) -> int:
     """Serve the store. The exit code is 1 if it panics."""
-    with _extra_needed():
+    with _explain_missing_extra():
         from kubeproof.conformance.serve.etcd import server
 
     def ready(urls: Sequence[str]) -> None:
@@ -359,5 +368,5 @@ def _serve_etcd(
 
     panic = server.serve(server.Options(address, port, out, bugs, plan, tls, allows_unauthenticated, keeps_values), ready)
     if panic:
-        click.echo(f"kubeproof serve: the store has panicked: {printable(panic)}", err=True)
+        click.echo(f"kubeproof serve: the store has panicked: {make_printable(panic)}", err=True)
     return 1 if panic else 0

@@ -15,8 +15,8 @@ import click
 from kubeproof.conformance.cli.check import add_check_options, check_paths
 from kubeproof.conformance.cli.options import OneOf
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import printable
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.run.files import write_atomically
 
 
 @click.command()
@@ -34,12 +34,12 @@ def report(out: str, report: Report, **options: Any) -> int:
       kubeproof report traces/*.ndjson --out traces.html
     """
     from kubeproof.conformance.report import require_extra, write_report
-    from kubeproof.conformance.report.time_axis import incident_lines
+    from kubeproof.conformance.report.time_axis import format_incident_report
 
     require_extra()
-    with replacing(out) as file:
+    with write_atomically(out) as file:
         report = replace(report, files=(*report.files, (write_report, file)))
-        code = check_paths(incident_lines, report=report, **options)
+        code = check_paths(format_incident_report, report=report, **options)
     click.echo(f"{out}: open it in a browser", err=report.as_json)
     return code
 
@@ -57,14 +57,14 @@ def show(run: str, line: int | None) -> int:
       kubeproof show counterexample.ndjson
     """
     from kubeproof.conformance.report.history import read_history
-    from kubeproof.conformance.report.text import lines_of
+    from kubeproof.conformance.report.text import format_trace
 
-    for each in lines_of(read_history(run, line)):
-        click.echo(printable(each))
+    for each in format_trace(read_history(run, line)):
+        click.echo(make_printable(each))
     return 0
 
 
-def _formats() -> list[str]:
+def _list_export_formats() -> list[str]:
     from kubeproof.conformance.report.exports import FORMATS
 
     return list(FORMATS)
@@ -72,7 +72,9 @@ def _formats() -> list[str]:
 
 @click.command()
 @click.argument("run", metavar="RUN")
-@click.option("--format", "format_", type=OneOf(_formats), required=True, help="Apalache's and Quint's traces, or ShiViz' logs.")
+@click.option(
+    "--format", "format_", type=OneOf(_list_export_formats), required=True, help="Apalache's and Quint's traces, or ShiViz' logs."
+)
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), metavar="FILE", help="Default: standard output.")
 def export(run: str, format_: str, out: Path | None) -> int:
     """Write a Run in the format of another viewer.
@@ -89,6 +91,6 @@ def export(run: str, format_: str, out: Path | None) -> int:
         for each in lines:
             click.echo(each)
         return 0
-    with replacing(str(out)) as file:
+    with write_atomically(str(out)) as file:
         file.writelines(f"{each}\n".encode() for each in lines)
     return 0

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
-from kubeproof.conformance.cli.options import cluster_option, engine_options, release_option
+from kubeproof.conformance.catalogue import SIMULATIONS, load_simulation
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -47,7 +47,7 @@ MISSED = "          this run did not expose the injected bug; other seeds or fau
 @click.option("--out", type=click.Path(dir_okay=False), metavar="FILE", help="Write the Run to FILE.")
 @release_option
 @cluster_option
-@engine_options
+@add_engine_options
 @click.pass_context
 def simulate(
     context: click.Context, /, system: str, seeds: int, cluster: Cluster | None, report: Report, **arguments: Any
@@ -69,7 +69,7 @@ def simulate(
     """
     from kubeproof.conformance.systems.raft.simulation.options import read_options
 
-    run = simulation_of(system).simulate
+    run = load_simulation(system).simulate
     given = {
         name: value for name, value in arguments.items() if context.get_parameter_source(name) is not ParameterSource.DEFAULT
     }
@@ -79,29 +79,29 @@ def simulate(
     for name in {"faults", "workload"} & given.keys():
         given[name] = [each for each in given[name].split(",") if each]
     if "bug" in given:
-        from kubeproof.conformance.scenarios.scenario import switches
+        from kubeproof.conformance.scenarios.scenario import resolve_switches
 
-        given["bug"] = tuple(switches(given["bug"]))
+        given["bug"] = tuple(resolve_switches(given["bug"]))
     if "options" in given:
         given["options"] = read_options(given["options"])
     executor: Executor | None = cluster
     if seeds > 1 and executor is None:
-        from kubeproof.conformance.workers.processes import processes
+        from kubeproof.conformance.workers.processes import make_local_executor
 
-        executor = processes(min(seeds, available_processors()))
+        executor = make_local_executor(min(seeds, available_processors()))
     if executor is not None and "out" in given:
         raise click.UsageError("expected no --out with --seeds or --ray: only the Runs of violations are kept")
     first = arguments["seed"]
     subjects = {f"{system} seed {seed}": seed for seed in range(first, first + seeds)}
 
     def simulate_seed(subject: str, limits: Limits) -> Result:
-        result: Result = simulation_of(system).simulate(system, limits=limits, **given | {"seed": subjects[subject]})
+        result: Result = load_simulation(system).simulate(system, limits=limits, **given | {"seed": subjects[subject]})
         return result
 
     def format_simulation(result: Result) -> list[str]:
-        lines = lines_for_people(result)
+        lines = format_result(result)
         if "bug" in given and seeds == 1 and result.verdict is Verdict.HOLDS:
             lines.append(MISSED)
         return lines
 
-    return report.judge("simulation", [*subjects], simulate_seed, format_simulation, executor)
+    return report.check_all("simulation", [*subjects], simulate_seed, format_simulation, executor)

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import zip_longest
 from textwrap import wrap
 
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.report.results import make_printable
 
 GAP = "  "
 
@@ -19,7 +19,7 @@ GAP = "  "
 def print_table(rows: Iterable[Sequence[str]]) -> None:
     """Print a table. On a narrow terminal, cells have several lines; otherwise each row is one line."""
     width = shutil.get_terminal_size().columns if sys.stdout.isatty() else sys.maxsize
-    print(*format_table([[*map(printable, cells)] for cells in rows], width), sep="\n", flush=True)
+    print(*format_table([[*map(make_printable, cells)] for cells in rows], width), sep="\n", flush=True)
 
 
 def format_table(rows: Sequence[Sequence[str]], width: int) -> Iterator[str]:

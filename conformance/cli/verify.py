@@ -20,24 +20,24 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.cli.groups import print_groups, print_jobs
-from kubeproof.conformance.cli.manifests import event_jobs
-from kubeproof.conformance.cli.operator import configured_job
+from kubeproof.conformance.cli.manifests import generate_event_jobs
+from kubeproof.conformance.cli.operator import make_operator_job
 from kubeproof.conformance.cli.options import (
+    add_engine_options,
     cluster_option,
-    engine_options,
     keep_runs_in,
     keep_steps_option,
     out_option,
     release_option,
 )
 from kubeproof.conformance.cli.output import Job, Report, split_job
-from kubeproof.conformance.cli.prove import proof_lines
-from kubeproof.conformance.cli.replay import replayed
-from kubeproof.conformance.report.exploration import exploration_lines
-from kubeproof.conformance.report.results import check_lines
+from kubeproof.conformance.cli.prove import format_proof
+from kubeproof.conformance.cli.replay import check_replay
+from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
+from kubeproof.conformance.run.unfinished import UnfinishedResults, hash_input
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
 from kubeproof.impl.release import Release
 
@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 @release_option
 @keep_steps_option
 @cluster_option
-@engine_options
+@add_engine_options
 def verify(
     quick: bool,
     shipped: bool,
@@ -79,7 +79,7 @@ def verify(
       kubeproof verify --out evidence --junit results.xml
       kubeproof verify --shipped --quick
     """
-    from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, name_of, read_project, subjects
+    from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, list_subjects, name_configuration, read_project
 
     if shipped and no_shipped:
         raise click.UsageError("--shipped and --no-shipped exclude each other")
@@ -98,38 +98,42 @@ def verify(
             raise click.UsageError("--release needs a configuration: what ships has pinned outcomes for the default")
         if not shipped:
             click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
-        from kubeproof.conformance.scenarios.verify import groups, skipped
+        from kubeproof.conformance.scenarios.verify import describe_skipped, run_groups
 
-        if line := skipped():
+        if line := describe_skipped():
             click.echo(line, err=True)
-        return print_groups(groups(20 if quick else 200, limits, cluster), report, verbose=verbose)
+        return print_groups(run_groups(20 if quick else 200, limits, cluster), report, verbose=verbose)
     for node in project.nodes:
         if not node.scenarios:
-            click.echo(f"{name_of(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
-    found = [*subjects(project, folder, release)]
+            click.echo(
+                f"{name_configuration(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True
+            )
+    found = [*list_subjects(project, folder, release)]
     if not (found or project.manifests or project.operators or project.prove):
-        raise click.ClickException(f"{name_of(folder)} names nothing to check")
+        raise click.ClickException(f"{name_configuration(folder)} names nothing to check")
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     is_single = len(found) + len(project.operators) == 1 and not (project.manifests or project.prove)
     report = replace(report, required=(*project.require, *report.required), is_single=is_single)
-    operators = (configured_job(each, out, cluster, release) for each in project.operators)
+    operators = (make_operator_job(each, out, cluster, release) for each in project.operators)
     closing: list[str] = []
     close: Callable[[str], object] | None = None  # takes the notes and patches that follow the results of manifests
     if not report.as_json:
         close = click.echo if verbose else closing.append
-    explored = chain(_manifests(project, folder, out, cluster, close, release), operators, _proofs(project, folder))
-    work = report.work if verbose or report.as_json else partial(print_jobs, report, closing)
+    explored = chain(
+        _generate_manifest_jobs(project, folder, out, cluster, close, release), operators, _generate_proof_jobs(project, folder)
+    )
+    work = report.run_jobs if verbose or report.as_json else partial(print_jobs, report, closing)
     if cluster is not None:
-        return work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
+        return work(chain(explored, _distribute_jobs(found, limits, cluster, keep_steps)), limits)
     unfinished = UnfinishedResults("verify")
-    jobs = (_resumed(_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found)
+    jobs = (_make_resumable(_make_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found)
     code = work(chain(explored, jobs), limits)
     if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
         unfinished.end()
     return code
 
 
-def _manifests(
+def _generate_manifest_jobs(
     project: Project,
     folder: Path,
     out: Path | None,
@@ -140,49 +144,51 @@ def _manifests(
     """Yield a job for each event of each entry of `manifests`."""
     if not project.manifests:
         return
-    from kubeproof.conformance.scenarios.project import expectations, manifests_of
-    from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
-    from kubeproof.conformance.workers.processes import processes
+    from kubeproof.conformance.scenarios.project import list_manifests, read_expectations
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
+    from kubeproof.conformance.workers.processes import make_local_executor
 
-    invariants, accepted = expectations(folder)
-    for settings in manifests_of(project, folder, release):
-        executor = cluster or processes(available_processors())
+    invariants, accepted = read_expectations(folder)
+    for settings in list_manifests(project, folder, release):
+        executor = cluster or make_local_executor(available_processors())
         runs = None if out is None else str(out)
-        results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
-        yield from event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1)
+        results = partial(check_applications, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
+        yield from generate_event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1)
 
 
-def _proofs(project: Project, folder: Path) -> Iterator[Job]:
+def _generate_proof_jobs(project: Project, folder: Path) -> Iterator[Job]:
     """Yield a job for each property of each entry of `prove`."""
     if not project.prove:
         return
     from kubeproof.conformance.proofs.custom import prove_all
     from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.work import How
-    from kubeproof.conformance.scenarios.project import specifications_of
-    from kubeproof.conformance.workers.processes import processes
+    from kubeproof.conformance.proofs.work import ProofOptions
+    from kubeproof.conformance.scenarios.project import list_specification_files
+    from kubeproof.conformance.workers.processes import make_local_executor
     from kubeproof.models.catalogue import NAMES
 
-    how = How(processes(available_processors()), load_hints(set(project.prove) & set(NAMES)))
+    how = ProofOptions(make_local_executor(available_processors()), load_hints(set(project.prove) & set(NAMES)))
 
     def prove(name: str, limits: Limits) -> list[Result]:
         return [*prove_all([name], None, how, limits)]
 
-    for name in specifications_of(project, folder):
-        yield from split_job("proof", name, partial(prove, name), partial(proof_lines, explain=False))
+    for name in list_specification_files(project, folder):
+        yield from split_job("proof", name, partial(prove, name), partial(format_proof, explain=False))
 
 
-def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
+def _make_resumable(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
     """Let a job reuse the result of an interrupted run. Custom models and nodes may depend on any file, so they always run."""
     is_shipped = subject.kind == "exploration" and not Path(subject.name).suffix
-    stamp = "" if is_shipped else stamp_of(Path(subject.name))
+    stamp = "" if is_shipped else hash_input(Path(subject.name))
     if stamp is None or subject.kind == "model" or subject.node:
         return job
     name = f"{subject.kind} {subject.name} {subject.settings} {stamp}"
-    return job._replace(judge=lambda path, limits: unfinished.judged(name, lambda: job.judge(path, limits)))
+    return job._replace(judge=lambda path, limits: unfinished.recall_or_check(name, lambda: job.judge(path, limits)))
 
 
-def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], cluster: Cluster, keep_steps: bool) -> Iterator[Job]:
+def _distribute_jobs(
+    subjects: Sequence[Subject], limits: Callable[[], Limits], cluster: Cluster, keep_steps: bool
+) -> Iterator[Job]:
     """Yield jobs whose results are computed ahead on a ray cluster. They are numbered, since names need not be unique."""
     from kubeproof.conformance.scenarios.ahead import Ahead
 
@@ -190,7 +196,7 @@ def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], clus
 
     def check(number: str, its_limits: Limits) -> Result:
         subject = by_number[number]
-        return _job(subject, threads=1, keep_steps=keep_steps).judge(subject.name, its_limits)
+        return _make_job(subject, threads=1, keep_steps=keep_steps).judge(subject.name, its_limits)
 
     ahead = Ahead("verify", check, [*by_number], limits, cluster)
 
@@ -198,21 +204,21 @@ def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], clus
         return replace(ahead(number), kind=job.kind, subject=job.subject)
 
     for number, subject in by_number.items():
-        job = _job(subject)
+        job = _make_job(subject)
         yield job._replace(judge=partial(fetch, number, job))
 
 
-def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = False) -> Job:
+def _make_job(subject: Subject, threads: int | None = None, *, keep_steps: bool = False) -> Job:
     """Return the job that checks an input as the command of its kind does."""
     from kubeproof.conformance.check import check_file
     from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
-    from kubeproof.conformance.scenarios.own_model import imported
+    from kubeproof.conformance.scenarios.own_model import import_model
 
     how = How(threads or available_processors(), keeps_steps=True, node=subject.node, keeps_own_steps=keep_steps)
 
     def explore_model(name: str, limits: Limits) -> Result:
-        with imported(name) as own:
-            return explore_scenario(name, own.scenario(), limits, replace(how, refines=subject.refines))
+        with import_model(name) as own:
+            return explore_scenario(name, own.make_scenario(), limits, replace(how, refines=subject.refines))
 
     def check(path: str, limits: Limits) -> Result:
         result = check_file(path, None, limits, jobs=available_processors())
@@ -220,9 +226,9 @@ def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = Fal
 
     match subject.kind:
         case "check":
-            return Job("check", subject.name, check, check_lines)
+            return Job("check", subject.name, check, format_check_result)
         case "replay":
-            return Job("replay", subject.name, replayed)
+            return Job("replay", subject.name, check_replay)
         case "model":
-            return Job("exploration", subject.name, explore_model, exploration_lines)
-    return Job("exploration", subject.name, lambda name, limits: explore(name, subject.settings, limits, how), exploration_lines)
+            return Job("exploration", subject.name, explore_model, format_exploration)
+    return Job("exploration", subject.name, lambda name, limits: explore(name, subject.settings, limits, how), format_exploration)

@@ -18,7 +18,7 @@ from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
-from kubeproof.conformance.operators.oracles import Finding, happened
+from kubeproof.conformance.operators.oracles import Finding, list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan, read_hazards
 from kubeproof.conformance.operators.tester import Comparison, Outcome
 from kubeproof.conformance.run.limits import Limits
@@ -26,7 +26,7 @@ from kubeproof.conformance.run.limits import Limits
 HAZARDS = Path(__file__).with_name("hazards.yaml")
 
 
-class Subject(NamedTuple):
+class ComponentUnderTest(NamedTuple):
     """What the user has asked to check. A command that `has_own_flags` is run as it is. `forbidden` hazards are violations."""
 
     component: Component
@@ -41,7 +41,7 @@ class ComponentCampaign(Campaign):
     orders = ORDERS[:1]
     """The other order would double the cost, and only changes the turns of components that are not under test."""
 
-    def __init__(self, name: str, plan: Plan, subject: Subject, options: Options, limits: Limits) -> None:
+    def __init__(self, name: str, plan: Plan, subject: ComponentUnderTest, options: Options, limits: Limits) -> None:
         plan = plan._replace(release=options.choose_release(plan.release))
         self.name = name
         self.subject = subject
@@ -51,7 +51,7 @@ class ComponentCampaign(Campaign):
         tester = ComponentTester(_make_operator(plan, subject), plan.invariants, plan.accepted, has_pairs=options.has_pairs)
         super().__init__(plan, tester, options, limits)
 
-    def replay_words(self, case: Case, *forbidden: str) -> list[str]:
+    def build_replay_command(self, case: Case, *forbidden: str) -> list[str]:
         """Return the words of the command that runs one test again, and counts these hazards as violations."""
         subject = self.subject
         plan = f"./{self.name}" if self.name.startswith("-") else self.name
@@ -73,10 +73,10 @@ class ComponentCampaign(Campaign):
             self.comparisons[entry.case] = outcome.comparison
         super()._decide(entry, outcome, is_replay=is_replay)
 
-    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+    def _check_outcome(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         record = outcome.record
         findings = [] if is_starved(record) else list_findings(record, outcome.broken)
-        faults = happened(record)
+        faults = list_triggered_faults(record)
         if faults:
             findings = [finding for finding in findings if finding.id not in self._find_ids_without_faults()]
         known = [
@@ -94,14 +94,14 @@ class ComponentCampaign(Campaign):
 
     def _find_ids_without_faults(self) -> set[str]:
         """Return the ids of the findings that occur without any fault. They are reported once, and not for each test."""
-        entries = [entry for entry in self.ledger.having(Status.CONFIRMED) if not entry.case.faults]
+        entries = [entry for entry in self.ledger.list_with_status(Status.CONFIRMED) if not entry.case.faults]
         return {finding.id for entry in entries if entry.failure for finding in entry.failure.findings}
 
     def _spoils_tests(self, finding: Finding) -> bool:  # noqa: ARG002
         return False
 
-    def _identity(self) -> object:
-        return super()._identity(), sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
+    def _make_resume_key(self) -> object:
+        return super()._make_resume_key(), sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
 
 
 def read_known_hazards(plan: Plan) -> dict[str, Hazard]:
@@ -109,11 +109,11 @@ def read_known_hazards(plan: Plan) -> dict[str, Hazard]:
     return {**read_hazards(str(HAZARDS)), **plan.hazards}
 
 
-def _make_operator(plan: Plan, subject: Subject) -> Operator:
+def _make_operator(plan: Plan, subject: ComponentUnderTest) -> Operator:
     if subject.has_own_flags:
-        return plan.operator(subject.command)
+        return plan.make_operator(subject.command)
     command = add_flags(subject.command, plan.replaces)
     file = find_configuration(subject.command)
     if file is None:
-        return plan.operator(command)
-    return plan.operator([*command, "--config={configuration}"])._replace(configuration=adapt_configuration(file))
+        return plan.make_operator(command)
+    return plan.make_operator([*command, "--config={configuration}"])._replace(configuration=adapt_configuration(file))

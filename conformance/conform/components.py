@@ -30,7 +30,7 @@ DEFAULTS = {
     "--leader-elect-renew-deadline": "1000s",
     "--leader-elect-retry-period": "300s",
 }
-OF_CONTROLLERS = {
+CONTROLLER_DEFAULTS = {
     "node-lifecycle-controller": {
         "--node-monitor-grace-period": "3s",
         "--node-monitor-period": "500ms",
@@ -83,7 +83,7 @@ def add_flags(command: Sequence[str], replaces: Sequence[str]) -> list[str]:
     controllers = _list_controllers(replaces)
     flags = dict(DEFAULTS)
     for controller in controllers:
-        flags |= OF_CONTROLLERS.get(controller, {})
+        flags |= CONTROLLER_DEFAULTS.get(controller, {})
     if controllers:
         flags["--controllers"] = ",".join(controllers)
     given = _find_flags(command)

@@ -16,13 +16,13 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
-from kubeproof.conformance.operators.observation import Observer, subject_of
-from kubeproof.conformance.operators.states import Fields, Normaliser, Path, RandomNames, Value, is_derived, shown
+from kubeproof.conformance.operators.observation import Observer, get_written_object
+from kubeproof.conformance.operators.states import Fields, Normaliser, Path, RandomNames, Value, format_field_path, is_derived
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, node_of
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 
-OF_STATUS = "status: "
+STATUS_PREFIX = "status: "
 """Starts each sentence that is only about a status."""
 IGNORED = re.compile(r"\.message$|Time$|terminatingReplicas|nominatedNodeName|^metadata\.deletion")
 """Messages are for people, and times follow from the clock. Of the releases, only 1.35 and later write terminatingReplicas, and
@@ -44,7 +44,7 @@ class _Writes(NamedTuple):
     statuses: Mapping[str, Statuses]
 
 
-def differences(real: Record, reference: Record, setup: Mapping[Key, Object]) -> list[str]:
+def list_write_differences(real: Record, reference: Record, setup: Mapping[Key, Object]) -> list[str]:
     """Return a sentence for each difference, first those of the acts. Equal differences in other tests have equal sentences."""
     real_writes = _summarize(real, setup)
     reference_writes = _summarize(reference, setup)
@@ -70,7 +70,8 @@ def _compare_statuses(real: Mapping[str, Statuses], reference: Mapping[str, Stat
     for target in sorted(real.keys() & reference.keys()):
         paths = {path for (path, _), _ in real[target].items() ^ reference[target].items()}
         if paths:
-            yield f"{OF_STATUS}{target} ends with another {listed(sorted(map(shown, paths)))} than in the reference"
+            fields = join_with_and(sorted(map(format_field_path, paths)))
+            yield f"{STATUS_PREFIX}{target} ends with another {fields} than in the reference"
 
 
 def _summarize(record: Record, setup: Mapping[Key, Object]) -> _Writes:
@@ -88,14 +89,14 @@ def _count_acts(record: Record, normaliser: Normaliser) -> Counter[_Act]:
     for write in record.writes:
         if not write.replica:
             continue
-        target = _name_target(write, normaliser.name(subject_of(write)))
+        target = _name_target(write, normaliser.normalise_name(get_written_object(write)))
         verb = _find_verb(write)
-        if verb == "deletes" and is_derived(subject_of(write)):
+        if verb == "deletes" and is_derived(get_written_object(write)):
             acts[_Act(verb, target)] = 1  # Its controller creates it again, as often as it wins the race with the collector.
         elif verb:
             acts[_Act(verb, target)] += 1
         elif write.old and write.new:
-            old, new = (_filter(normaliser.fields(value | {"status": None})) for value in (write.old, write.new))
+            old, new = (_drop_ignored(normaliser.flatten(value | {"status": None})) for value in (write.old, write.new))
             fields = {_name_field(path) for path, _ in old.items() ^ new.items()}
             acts.update(_Act("changes", f"{field} of {target}") for field in fields)
     return acts
@@ -107,14 +108,14 @@ def _collect_statuses(record: Record, normaliser: Normaliser) -> Mapping[str, St
     final = {write.key: write.new for write in record.writes if write.key in reported and write.key.resource != "pods"}
     statuses = defaultdict[str, Statuses](Counter)
     for value in filter(None, final.values()):
-        fields = _filter(normaliser.fields(value | {"spec": None}))
-        statuses[_mask_minutes(normaliser.name(value))].update(_keep_status(fields).items())
+        fields = _drop_ignored(normaliser.flatten(value | {"spec": None}))
+        statuses[_mask_minutes(normaliser.normalise_name(value))].update(_keep_status(fields).items())
     return statuses
 
 
 def _name_field(path: Path) -> str:
     """Return the start of a path, without the items of lists, which may have generated names."""
-    return shown(tuple(takewhile(lambda key: not key.startswith("["), path[:3])))
+    return format_field_path(tuple(takewhile(lambda key: not key.startswith("["), path[:3])))
 
 
 def _mask_minutes(name: str) -> str:
@@ -137,12 +138,12 @@ def _find_verb(write: RecordedWrite) -> str:
 def _name_target(write: RecordedWrite, name: str) -> str:
     """Name the object of a write. A scheduler may bind or preempt any pod of equal priority, so only that identifies it."""
     if write.controller == SCHEDULER and write.key.resource == "pods":
-        return f"a pod with priority {subject_of(write)['spec'].get('priority', 0)}"
+        return f"a pod with priority {get_written_object(write)['spec'].get('priority', 0)}"
     return _mask_minutes(name)
 
 
-def _filter(fields: Fields) -> Fields:
-    return {path: value for path, value in fields.items() if not IGNORED.search(shown(path))}
+def _drop_ignored(fields: Fields) -> Fields:
+    return {path: value for path, value in fields.items() if not IGNORED.search(format_field_path(path))}
 
 
 def _keep_status(fields: Fields) -> Fields:

@@ -15,7 +15,7 @@ from kubeproof.conformance.operators.harness.replacement import find_node_flags
 from kubeproof.impl.release import MIXED, SUPPORTED, Release
 
 
-def reference_command(
+def make_reference_command(
     replaces: Sequence[str], stale_lists: Collection[str] = (), command: Sequence[str] = (), release: Release = MIXED
 ) -> tuple[str, ...]:
     """Return the command that runs what a plan `replaces`, with the timers that the real `command` gives its node controller.

@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
-from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject, read_known_hazards
+from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, read_known_hazards
 from kubeproof.conformance.conform.components import Component, find_version
-from kubeproof.conformance.conform.differences import OF_STATUS
+from kubeproof.conformance.conform.differences import STATUS_PREFIX
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.operators.harness.faults import describe
@@ -32,16 +32,16 @@ from kubeproof.conformance.run.details.campaign import (
     ReferenceDifference,
 )
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known, similar
-from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.names import require_known, suggest_similar
+from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 KIND = "conform"
 
 
-def check_component(name: str, subject: Subject, options: Options, limits: Limits) -> Result:
+def check_component(name: str, subject: ComponentUnderTest, options: Options, limits: Limits) -> Result:
     """Run the campaign of a plan, which is a file or the name of one that ships. Raises InvalidInput."""
     options.require_valid()
     campaign = ComponentCampaign(name, _read(name, subject.component), subject, options, limits)
@@ -62,7 +62,7 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
         message = "; ".join(gaps)
         details.gaps = gaps
     if result.verdict is Verdict.HOLDS and hazards:
-        message = f"apart from {counted(len(hazards), 'known hazard')}, {message}"
+        message = f"apart from {format_count(len(hazards), 'known hazard')}, {message}"
     return replace(result, subject=name, message=message, details=details)
 
 
@@ -82,7 +82,9 @@ def _read(name: str, component: Component) -> Plan:
     elif name == "-" or os.path.exists(name):
         plan = read_plan(name)
     else:
-        raise InvalidInput(name, None, f"expected the file of a plan, or one of {', '.join(shipped)}{similar(name, shipped)}")
+        raise InvalidInput(
+            name, None, f"expected the file of a plan, or one of {', '.join(shipped)}{suggest_similar(name, shipped)}"
+        )
     for replaced in plan.replaces:
         if not component.can_replace(replaced):
             raise InvalidInput(plan.file, None, f"replaces: {replaced} is no part of {component.executable}")
@@ -91,7 +93,7 @@ def _read(name: str, component: Component) -> Plan:
 
 def _list_unreadable(campaign: ComponentCampaign) -> list[str]:
     """Return why rules could not check some write. A specification that does not describe a feature only does not apply."""
-    required = all_rules().keys() - campaign.hazards.keys()
+    required = load_all_rules().keys() - campaign.hazards.keys()
     return [f"{name} was not checked: {reason}" for name, reason in campaign.unchecked_rules.items() if name in required]
 
 
@@ -99,7 +101,7 @@ def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
     """Yield the known hazards that have occurred, each with its simplest test."""
     kinds = campaign.samples[0].kinds if campaign.samples else {}
     for name, hazard in campaign.hazards.items():
-        if cases := [entry.case for entry in campaign.ledger.having(Status.PASSED) if name in _get_hazards(entry)]:
+        if cases := [entry.case for entry in campaign.ledger.list_with_status(Status.PASSED) if name in _get_hazards(entry)]:
             yield KnownHazard(
                 id=name,
                 effect=hazard.effect,
@@ -107,7 +109,7 @@ def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
                 see=hazard.see,
                 fault=", then ".join(describe(fault, kinds, campaign.operator.title) for fault in cases[0].faults) or None,
                 faults=[*map(str, cases)],
-                replay=shlex.join(campaign.replay_words(cases[0], name)),
+                replay=shlex.join(campaign.build_replay_command(cases[0], name)),
             )
 
 
@@ -126,15 +128,15 @@ def _list_differences(campaign: ComponentCampaign) -> list[ReferenceDifference]:
             if not comparison.agrees:
                 decisive.add(comparison.differences[0])
     return [
-        ReferenceDifference(f"{text} ({counted(len(tests[text]), 'test')}, such as `{tests[text][0]}`)", tests[text])
-        for text in sorted(tests, key=lambda text: (text not in decisive, text.startswith(OF_STATUS)))
+        ReferenceDifference(f"{text} ({format_count(len(tests[text]), 'test')}, such as `{tests[text][0]}`)", tests[text])
+        for text in sorted(tests, key=lambda text: (text not in decisive, text.startswith(STATUS_PREFIX)))
     ]
 
 
 def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:
     """Return a row for each kind of fault."""
     rows: dict[str, FaultRow] = {}
-    for entry in campaign.ledger.having(*DECIDED):
+    for entry in campaign.ledger.list_with_status(*DECIDED):
         row = rows.setdefault(entry.case.kinds, FaultRow(entry.case.kinds))
         row.tests += 1
         if entry.failure:
@@ -155,7 +157,7 @@ def _decide_properties(campaign: ComponentCampaign, result: Result) -> Details:
     names = [*PROPERTIES, *(invariant.name for invariant in campaign.plan.invariants), *sorted(campaign.checked_rules)]
     violated: list[str] = []
     lacking = dict(campaign.unchecked_rules)
-    for members in campaign.ledger.groups().values():
+    for members in campaign.ledger.group_failures().values():
         found = [finding.property for member in members if member.failure for finding in member.failure.findings]
         if any(member.status is Status.CONFIRMED for member in members):
             violated += found
@@ -164,4 +166,4 @@ def _decide_properties(campaign: ComponentCampaign, result: Result) -> Details:
     for name, hazard in campaign.hazards.items():
         if name in names or name in lacking:
             lacking[name] = f"Kubernetes does not guarantee it: {hazard.effect}"
-    return judged_as([name for name in names if name not in lacking], violated, lacking)
+    return record_verdicts([name for name in names if name not in lacking], violated, lacking)

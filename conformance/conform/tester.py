@@ -11,15 +11,21 @@ from collections.abc import Mapping, Sequence
 from heapq import merge
 
 from kubeproof.conformance.conform.components import find_version
-from kubeproof.conformance.conform.differences import differences
-from kubeproof.conformance.conform.reference import choose_release, reference_command
+from kubeproof.conformance.conform.differences import list_write_differences
+from kubeproof.conformance.conform.reference import choose_release, make_reference_command
 from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.groups import describe_write
 from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, State
-from kubeproof.conformance.operators.oracles import Finding, ending_of, happened, invariant, of_rules
-from kubeproof.conformance.operators.tester import Comparison, InvariantJudge, Outcome, Task, Tester
+from kubeproof.conformance.operators.oracles import (
+    Finding,
+    check_ending,
+    list_rule_findings,
+    list_triggered_faults,
+    make_invariant_finding,
+)
+from kubeproof.conformance.operators.tester import Comparison, InvariantMonitor, Outcome, Task, Tester
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -34,13 +40,13 @@ class ComponentTester(Tester):
     def __call__(self, task: Task) -> Outcome:
         outcome = self._run(self.operator.command, task)
         record = outcome.record
-        if task.last is not None or happened(record) != task.test.faults or is_starved(record):
+        if task.last is not None or list_triggered_faults(record) != task.test.faults or is_starved(record):
             return outcome
         return outcome._replace(followers=self._find_followers(record), comparison=self._compare(task, outcome))
 
     def _run(self, command: tuple[str, ...], task: Task) -> Outcome:
         harness = self._get_harness()
-        monitor = _Judge(self.invariants, harness.objects, task)
+        monitor = _TestMonitor(self.invariants, harness.objects, task)
         record = harness.run(task.test, monitor, command)
         monitor.check_states(record)
         refinement = check_refinement(harness.objects, record.writes, self.operator.replaces)
@@ -55,19 +61,19 @@ class ComponentTester(Tester):
     def _compare(self, task: Task, real: Outcome) -> Comparison | None:
         """Run the test on the reference. Returns None if that has no write at which the fault happens."""
         release = choose_release(self.operator.release, find_version(real.record))
-        command = reference_command(self.operator.replaces, real.record.stale_lists, self.operator.command, release)
+        command = make_reference_command(self.operator.replaces, real.record.stale_lists, self.operator.command, release)
         twin = self._run(command, task._replace(test=task.test._replace(startup=frozenset())))
-        if happened(twin.record) != task.test.faults:
+        if list_triggered_faults(twin.record) != task.test.faults:
             return None
         violated = {finding.property for finding in list_findings(real.record, real.broken)}
         twin_violated = {finding.property for finding in list_findings(twin.record, twin.broken)}
         found = [f"only the component violates {name}" for name in sorted(violated - twin_violated)]
         found += [f"only the reference violates {name}" for name in sorted(twin_violated - violated)]
-        found += differences(real.record, twin.record, self._get_harness().objects)
+        found += list_write_differences(real.record, twin.record, self._get_harness().objects)
         return Comparison(bool(violated) == bool(twin_violated), found)
 
 
-class _Judge(InvariantJudge):
+class _TestMonitor(InvariantMonitor):
     """Ends a step as soon as the plan's eventual invariants hold. No violation ends a test, so that it hides no other."""
 
     def __init__(self, invariants: Sequence[Invariant], setup: Mapping[Key, Object], task: Task) -> None:
@@ -90,21 +96,21 @@ class _Judge(InvariantJudge):
         if step == 0:
             return True
         has_goal = any(candidate.is_eventual for candidate in self._invariants)
-        if not has_goal or step in self._task.waits or self.unmet(step, state):
+        if not has_goal or step in self._task.waits or self.list_unmet(step, state):
             return None
         return True
 
 
 def list_findings(record: Record, broken: Mapping[str, int]) -> list[Finding]:
     """Return what is wrong in a test. Equal end states are not demanded: either of two pods may get the last node."""
-    found = [*(_explain(record, name, step) for name, step in broken.items()), *of_rules(record), *ending_of(record)]
+    found = [*(_explain(record, name, step) for name, step in broken.items()), *list_rule_findings(record), *check_ending(record)]
     if record.ending.reason == "step-rejected":
         found.append(Finding.of(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.ending.message, record.ending.step))
     return found
 
 
 def _explain(record: Record, name: str, step: int) -> Finding:
-    finding = invariant(name, step)
+    finding = make_invariant_finding(name, step)
     for entry in record.timeline:
         if (entry.kind, entry.text) == ("violation", _state_violation(name)):
             write = describe_write(record.writes[entry.position - 1], record)

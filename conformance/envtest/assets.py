@@ -10,7 +10,7 @@ from pathlib import Path
 from shlex import quote
 
 from kubeproof.conformance.envtest.kube_apiserver import RELEASE
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import MIXED, Release
 
@@ -50,7 +50,7 @@ def write_assets(folder: Path | None = None, release: Release = MIXED) -> Path:
             raise InvalidInput(str(folder), None, f"cannot write the folder: {error.strerror}") from None
     digest = sha256(repr(scripts).encode()).hexdigest()[:16]  # Each installation and release has its own folder.
     try:
-        return _write(scripts, cache_folder("envtest", digest))
+        return _write(scripts, locate_cache_folder("envtest", digest))
     except OSError:  # Containers in CI often have no home directory.
         return write_assets(Path(tempfile.mkdtemp(prefix="kubeproof-envtest-")), release)
 

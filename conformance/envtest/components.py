@@ -11,7 +11,7 @@ from functools import partial
 from random import Random
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.components import Components, control_plane
+from kubeproof.conformance.serve.components import Components, assemble_control_plane
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_CONTROLLER_MANAGER
@@ -23,7 +23,7 @@ NAMES = {name.removesuffix("-controller"): name for name in ACCOUNTS} | {
     "scheduler": SCHEDULER,
     "nodes": CLOUD_CONTROLLER_MANAGER,  # It would delete the Nodes that a test creates, which are not in its cloud.
 }
-"""The names that users write, with those by which `control_plane` omits a component."""
+"""The names that users write, with those by which `assemble_control_plane` omits a component."""
 
 
 def find_omitted(variable: str, words: Sequence[str]) -> set[str]:
@@ -45,7 +45,7 @@ def find_omitted(variable: str, words: Sequence[str]) -> set[str]:
 def start_components(omitted: set[str], handler: Handler, root_ca: str, release: Release) -> Components:
     """Start the other components, and let them create their initial objects."""
     nodes = 0 if CLOUD_CONTROLLER_MANAGER in omitted else NODES
-    starts = control_plane(nodes, Random(), without=omitted, root_ca=root_ca, release=release)
+    starts = assemble_control_plane(nodes, Random(), without=omitted, root_ca=root_ca, release=release)
     components = Components([partial(Pausing, start, handler) for start in starts], handler, time.time)
     components.converge(syncs=True)
     return components

@@ -18,7 +18,7 @@ from kubeproof.conformance.envtest.store import open_store
 from kubeproof.conformance.envtest.users import UsersApplication
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.destinations import Destinations
-from kubeproof.conformance.serve.handler import Clock, Handler, present
+from kubeproof.conformance.serve.handler import Clock, Handler, read_timestamp
 from kubeproof.conformance.serve.https import Background, listen, serve_https
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
@@ -44,13 +44,13 @@ def serve(words: Sequence[str], suite: int, release: Release) -> None:
 
 
 def _serve_store(flags: Flags, journal: Journal, suite: int) -> None:
-    clock = Clock(present)
+    clock = Clock(read_timestamp)
     access = Access(flags.authorization)
     alone = Alone(clock, Random(), journal.store, libraries=LIBRARIES, access=access, settings=flags.settings)
     journal.sync()
     recording = Recording(None, run_events.Options(seed=0, time=clock.time))
     handler = Handler(alone, clock, journal.sync, recording, _read_destinations())
-    tasks: list[Background] = [handler.until_failure, lambda: _wait_for_exit(suite)]
+    tasks: list[Background] = [handler.wait_for_failure, lambda: _wait_for_exit(suite)]
     if flags.compaction_s:
         tasks.append(lambda: handler.compact_regularly(flags.compaction_s))
     streams = None

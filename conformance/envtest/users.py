@@ -12,7 +12,7 @@ from ssl import SSLObject
 from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.envtest.flags import Flags
-from kubeproof.conformance.serve.application import Answers, Application
+from kubeproof.conformance.serve.application import Application, RequestHandler
 from kubeproof.impl.apiserver.authentication import VERIFIED_USER
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.tokens import EXTRA
@@ -29,7 +29,7 @@ HEALTH_CHECK = b"/healthz"
 class UsersApplication(Application):
     """It has no administrator's token: envtest gives its administrator a certificate."""
 
-    def __init__(self, handler: Answers, flags: Flags, streams: PodStreams | None) -> None:
+    def __init__(self, handler: RequestHandler, flags: Flags, streams: PodStreams | None) -> None:
         super().__init__(handler, "", streams)
         self._flags = flags
 

@@ -1,7 +1,7 @@
 """A process pool that calls the explored system to compute local steps.
 
 The search needs the reaction of a component to each event or message only once (local_steps.py), but running the system's
-Python code for that can dominate its time. `Askers` measures these calls. It forks child processes when they are slow, and
+Python code for that can dominate its time. `StepPool` measures these calls. It forks child processes when they are slow, and
 stops the children again if that has saved no time.
 
 Steps are pure, so any process may compute them. Children are forked, because a system need not be picklable; only local states,
@@ -26,21 +26,21 @@ from kubeproof.conformance.explore.system import Event, Local, Message, Model, S
 from kubeproof.conformance.run.children import exit_with_parent
 from kubeproof.conformance.run.internal_errors import keep_traceback
 
-AT_ONCE = 32
+BATCH_SIZE_MAX = 32
 """The maximum number of queries in one batch."""
-GIVEN_S = 0.001
+BATCH_TARGET_S = 0.001
 """The time that a batch should take: long enough to be worth sending, short enough for all processes to finish together."""
-GIVEN = 2
+BATCHES_IN_FLIGHT = 2
 """The number of batches queued at each child, so that it does not idle while the next one is sent."""
-SHARED_S = 0.005
+PARALLEL_FROM_S = 0.005
 """Queries that take less time than this in total are computed in this process."""
-FORKED_S = 0.03
+FORK_AFTER_S = 0.03
 """Children are forked when work that could be shared has taken this long, six times the cost of starting one."""
-RECENT = 1 << 14
+IDENTITY_CACHE_SIZE = 1 << 14
 """The number of objects that a process recognizes by identity. They are kept in memory meanwhile."""
-TRIED = 2000
+TRIAL_QUERIES = 2000
 SPEEDUP_MIN = 1.1
-"""Children are stopped if they gain less after `TRIED` queries: a small step takes longer to send than to compute."""
+"""Children are stopped if they gain less after `TRIAL_QUERIES` queries: a small step takes longer to send than to compute."""
 
 
 class Query(NamedTuple):
@@ -51,7 +51,7 @@ class Query(NamedTuple):
     message: Message | None
 
 
-class Answer(NamedTuple):
+class QueryResult(NamedTuple):
     """The result of a query.
 
     For a message it has the step `taken`. Otherwise it has the steps of the component's `own` events, and of its `parts` of
@@ -67,7 +67,7 @@ Parts = Sequence[tuple[int, Event]]
 """The parts of all joint events, as pairs of a component and its event."""
 
 
-class Askers:
+class StepPool:
     """The pool, which consists of this process and its children. As a context manager it stops the children on exit."""
 
     def __init__(self, model: Model, parts: Parts, processes: int) -> None:
@@ -82,7 +82,7 @@ class Askers:
         self._shared = 0
         self._shared_s = 0.0
 
-    def __enter__(self) -> Askers:
+    def __enter__(self) -> StepPool:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -90,72 +90,72 @@ class Askers:
             child.close()
         self._children = []
 
-    def ask(self, queries: Sequence[Query]) -> list[Answer]:
+    def compute_steps(self, queries: Sequence[Query]) -> list[QueryResult]:
         """Return the results in the order of the queries. Exceptions of the system are raised in this process."""
-        results: list[Answer] = []
+        results: list[QueryResult] = []
         while remaining := queries[len(results) :]:
             expected_s = len(remaining) * self._spent_s / max(1, self._answered)
-            if self._wanted and len(remaining) > 1 and expected_s >= SHARED_S:
-                if self._children or self._long_s + expected_s >= FORKED_S:
-                    return results + self._by_all(remaining)
-                self._long_s += expected_s * min(1.0, AT_ONCE / len(remaining))
-            results += self._here(remaining[:AT_ONCE])
+            if self._wanted and len(remaining) > 1 and expected_s >= PARALLEL_FROM_S:
+                if self._children or self._long_s + expected_s >= FORK_AFTER_S:
+                    return results + self._compute_in_parallel(remaining)
+                self._long_s += expected_s * min(1.0, BATCH_SIZE_MAX / len(remaining))
+            results += self._compute_serially(remaining[:BATCH_SIZE_MAX])
         return results
 
-    def _here(self, queries: Sequence[Query]) -> list[Answer]:
+    def _compute_serially(self, queries: Sequence[Query]) -> list[QueryResult]:
         """Compute results in this process alone, and measure the time."""
         started = time.perf_counter()
-        results = [self._answer(query) for query in queries]
+        results = [self._call_system(query) for query in queries]
         self._spent_s += time.perf_counter() - started
         self._answered += len(queries)
         return results
 
-    def _by_all(self, queries: Sequence[Query]) -> list[Answer]:
+    def _compute_in_parallel(self, queries: Sequence[Query]) -> list[QueryResult]:
         """Compute results in all processes, and stop the children if they turn out to be no gain."""
         if not self._children:
             self._fork()
-        batch_size = int(GIVEN_S * self._answered / self._spent_s) if self._spent_s else AT_ONCE
+        batch_size = int(BATCH_TARGET_S * self._answered / self._spent_s) if self._spent_s else BATCH_SIZE_MAX
         try:
             started = time.perf_counter()
-            results = self._share(queries, max(1, min(batch_size, AT_ONCE)))
+            results = self._distribute(queries, max(1, min(batch_size, BATCH_SIZE_MAX)))
             self._shared_s += time.perf_counter() - started
             self._shared += len(queries)
-            if self._shared >= TRIED:
+            if self._shared >= TRIAL_QUERIES:
                 estimated_serial_s = self._shared * self._spent_s / self._answered
                 if self._shared_s * SPEEDUP_MIN > estimated_serial_s:
-                    self._end()
+                    self._stop_children()
             return results
         except (EOFError, ConnectionError):  # a child was killed, for example by the kernel for lack of memory
-            self._end()
-            return [self._answer(query) for query in queries]
+            self._stop_children()
+            return [self._call_system(query) for query in queries]
         except BaseException:
             self.__exit__()  # Unread results may be in the pipes.
             raise
 
-    def _end(self) -> None:
+    def _stop_children(self) -> None:
         """Stop the children, and compute all further results in this process."""
         self.__exit__()
         self._wanted = 0
 
-    def _share(self, queries: Sequence[Query], batch_size: int) -> list[Answer]:
+    def _distribute(self, queries: Sequence[Query], batch_size: int) -> list[QueryResult]:
         """Hand out batches on demand, not in equal shares, since one of the processes may be waiting for a processor."""
-        results: list[Answer] = [Answer()] * len(queries)
+        results: list[QueryResult] = [QueryResult()] * len(queries)
         starts = iter(range(0, len(queries), batch_size))
         in_flight: dict[Channel, deque[int]] = {child: deque() for child in self._children}
 
         def give(child: Channel) -> None:
-            for start in islice(starts, GIVEN - len(in_flight[child])):
-                child.send([_query_with(query, child.name) for query in queries[start : start + batch_size]])
+            for start in islice(starts, BATCHES_IN_FLIGHT - len(in_flight[child])):
+                child.send([_convert_query(query, child.make_handle) for query in queries[start : start + batch_size]])
                 in_flight[child].append(start)
 
         def take(child: Channel) -> None:
             start = in_flight[child].popleft()
-            results[start : start + batch_size] = _received(child)
+            results[start : start + batch_size] = _receive_results(child)
 
         for child in self._children:
             give(child)
         for start in starts:
-            results[start : start + batch_size] = map(self._answer, queries[start : start + batch_size])
+            results[start : start + batch_size] = map(self._call_system, queries[start : start + batch_size])
             for child in self._children:
                 while in_flight[child] and child.poll():
                     take(child)
@@ -165,14 +165,14 @@ class Askers:
                 take(child)
         return results
 
-    def _answer(self, query: Query) -> Answer:
+    def _call_system(self, query: Query) -> QueryResult:
         """Call the system. A note on its exceptions names the component and the event."""
         (component, state, message) = query
         system = self._system
         cause: object = message or "its events"
         try:
             if message is not None:
-                return Answer(taken=system.receive(component, state, message))
+                return QueryResult(taken=system.receive(component, state, message))
             own = []
             for event in system.events(component, state):
                 cause = event
@@ -182,7 +182,7 @@ class Askers:
                 if participant == component:
                     cause = event
                     parts.append(system.step(component, state, event))
-            return Answer(own=tuple(own), parts=tuple(parts))
+            return QueryResult(own=tuple(own), parts=tuple(parts))
         except Exception as error:
             error.add_note(f"{self._names[component]}: {cause}")
             raise
@@ -211,24 +211,24 @@ class Askers:
         def name(value: Hashable) -> int:
             """Return the handle of the first equal object, so that a value is sent once, or never if it came from the parent."""
             if id(value) not in recent:
-                if len(recent) == RECENT:
+                if len(recent) == IDENTITY_CACHE_SIZE:
                     recent.clear()
-                recent[id(value)] = value, parent.name(known.values[known.number(value)])
+                recent[id(value)] = value, parent.make_handle(known.values[known.number(value)])
             return recent[id(value)][1]
 
-        def known_value(handle: int) -> Any:
+        def resolve_handle(handle: int) -> Any:
             """Return the object for a handle of the parent's, and intern it."""
-            value = parent.value(handle)
+            value = parent.resolve_handle(handle)
             name(value)
             return value
 
         while True:
             try:
-                queries = [_query_with(query, known_value) for query in parent.receive()]
+                queries = [_convert_query(query, resolve_handle) for query in parent.receive()]
             except (EOFError, KeyboardInterrupt):
                 return
             try:
-                results: object = [_answer_with(result, name) for result in map(self._answer, queries)]
+                results: object = [_convert_result(result, name) for result in map(self._call_system, queries)]
             except Exception as error:
                 results = keep_traceback(error)
             try:
@@ -237,25 +237,29 @@ class Askers:
                 return
 
 
-def _received(child: Channel) -> list[Answer]:
+def _receive_results(child: Channel) -> list[QueryResult]:
     results = child.receive()
     if isinstance(results, Exception):
         raise results
-    return [_answer_with(result, child.value) for result in results]
+    return [_convert_result(result, child.resolve_handle) for result in results]
 
 
-def _query_with(query: Query, convert: Callable[[Any], Any]) -> Query:
+def _convert_query(query: Query, convert: Callable[[Any], Any]) -> Query:
     """Apply `convert` to the local state and the message of a query, to turn objects into handles or back."""
     component, state, message = query
     return Query(component, convert(state), None if message is None else convert(message))
 
 
-def _answer_with(result: Answer, convert: Callable[[Any], Any]) -> Answer:
+def _convert_result(result: QueryResult, convert: Callable[[Any], Any]) -> QueryResult:
     """Apply `convert` to every local state and message of a result."""
 
-    def of(step: Step | None) -> Step | None:
+    def convert_step(step: Step | None) -> Step | None:
         if not isinstance(step, Step):
             return step
         return Step(convert(step.state), tuple([convert(message) for message in step.sends]), step.labels, step.cuts, step.beyond)
 
-    return Answer(of(result.taken), tuple([(event, of(step)) for event, step in result.own]), tuple(map(of, result.parts)))
+    return QueryResult(
+        convert_step(result.taken),
+        tuple([(event, convert_step(step)) for event, step in result.own]),
+        tuple(map(convert_step, result.parts)),
+    )

@@ -14,10 +14,10 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import budget_word
+from kubeproof.conformance.explore.compiled.hashing import hash_budget
 from kubeproof.conformance.explore.compiled.tables import Ints, Words
-from kubeproof.conformance.explore.plain import Budgets, less, unknown_bound, unknown_budget
-from kubeproof.conformance.explore.system import LINK, MESSAGES, Costs, budgets_of
+from kubeproof.conformance.explore.plain import Budgets, decrement_budget, make_unknown_bound_error, make_unknown_budget_error
+from kubeproof.conformance.explore.system import LINK, MESSAGES, Costs, list_budget_names
 
 NO_COST = 0
 
@@ -45,62 +45,62 @@ class BudgetTable:
         self.combined: list[tuple[str, ...]] = []
         self.left: list[Budgets] = [tuple(budgets.values())]
         self._ids = {self.left[0]: self.FIRST}
-        self.after_cost: Ints = np.array([self._after(budget) for budget in self.left], np.int32)  # `left` grows meanwhile
+        self.after_cost: Ints = np.array([self._build_row(budget) for budget in self.left], np.int32)  # `left` grows meanwhile
         numbers = range(len(self.left))
-        self.words: Words = np.array([budget_word(np.int64(number)) for number in numbers], np.uint64)
+        self.words: Words = np.array([hash_budget(np.int64(number)) for number in numbers], np.uint64)
 
-    def _after(self, budget: Budgets) -> list[int]:
+    def _build_row(self, budget: Budgets) -> list[int]:
         """Return the row of `after_cost` for one combination."""
         remainders: list[Budgets | None] = [None for _ in self.bounds]
-        remainders += [less(budget, position) for position in range(len(budget))]
+        remainders += [decrement_budget(budget, position) for position in range(len(budget))]
         row = [self._ids[budget]]
         for cost, remainder in enumerate(remainders, 1):
-            row.append(-cost if remainder is None else self._id(remainder))
+            row.append(-cost if remainder is None else self._intern(remainder))
         return row
 
-    def _id(self, budget: Budgets) -> int:
+    def _intern(self, budget: Budgets) -> int:
         if budget not in self._ids:
             self._ids[budget] = len(self.left)
             self.left.append(budget)
         return self._ids[budget]
 
-    def cost_of(self, name: str) -> int:
+    def get_budget_cost(self, name: str) -> int:
         """Return the column of a budget, or -1 if the model has none of that name."""
         return self._budgets.get(name, -1)
 
-    def bound_cost(self, event: str, bound: str) -> int:
+    def get_bound_cost(self, event: str, bound: str) -> int:
         """Return the column of a step that exceeds a bound. Raises ValueError if there is no such bound."""
         if bound not in self.bounds:
-            raise unknown_bound(event, bound)
+            raise make_unknown_bound_error(event, bound)
         return self.bounds.index(bound) + 1
 
-    def event_cost(self, event: str, costs: Costs) -> int:
+    def resolve_event_cost(self, event: str, costs: Costs) -> int:
         """Return the column of an event's cost. Raises ValueError if there is no such budget."""
-        names = budgets_of(costs)
+        names = list_budget_names(costs)
         for name in names:
             if name not in self._budgets:
-                raise unknown_budget(event, name)
+                raise make_unknown_budget_error(event, name)
         if len(names) > 1:
-            return self._combined_cost(names)
-        return self.cost_of(names[0]) if names else NO_COST
+            return self._intern_combined_cost(names)
+        return self.get_budget_cost(names[0]) if names else NO_COST
 
-    def costs_with(self, names: Iterable[str]) -> list[int]:
+    def list_costs_using(self, names: Iterable[str]) -> list[int]:
         """Return the columns of all costs that take from one of these budgets."""
         first = len(self.names) + 1
         combined = [first + number for number, budgets in enumerate(self.combined) if not {*names}.isdisjoint(budgets)]
-        return [self.cost_of(name) for name in names] + combined
+        return [self.get_budget_cost(name) for name in names] + combined
 
     def restore(self, combined: Iterable[tuple[str, ...]]) -> None:
         """Recreate the columns of saved combined costs, in their original order."""
         for names in combined:
-            self._combined_cost(names)
+            self._intern_combined_cost(names)
 
-    def _combined_cost(self, names: tuple[str, ...]) -> int:
+    def _intern_combined_cost(self, names: tuple[str, ...]) -> int:
         """Return the column that takes from all these budgets, and add it if it is new."""
         if names not in self.combined:
             self.combined.append(names)
             left = np.arange(len(self.left), dtype=np.int32)
             for name in names:
-                left = np.where(left < 0, left, self.after_cost[np.maximum(left, 0), self.cost_of(name)])
+                left = np.where(left < 0, left, self.after_cost[np.maximum(left, 0), self.get_budget_cost(name)])
             self.after_cost = np.column_stack([self.after_cost, left]).astype(np.int32)
         return len(self.names) + 1 + self.combined.index(names)

@@ -1,8 +1,8 @@
 """A pipe between two processes that pickles a recurring object only once.
 
 The process pool of asking.py exchanges the same large local states again and again. So the sender replaces each by an integer
-handle (`name`), and the receiver looks the handle up (`value`). The object itself travels along with the first message that
-uses its handle.
+handle (`make_handle`), and the receiver looks the handle up (`value`). The object itself travels along with the first message
+that uses its handle.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class Channel:
         self._received: list[object] = []
         self._names: dict[int, int] = {}  # by the identity of the objects in these lists
 
-    def name(self, value: object) -> int:
+    def make_handle(self, value: object) -> int:
         """Return the handle of an object for use in outgoing messages. It is negative if the object came from the other end."""
         handle = self._names.get(id(value))
         if handle is None:
@@ -34,7 +34,7 @@ class Channel:
             self._unsent.append(value)
         return handle
 
-    def value(self, handle: int) -> Any:
+    def resolve_handle(self, handle: int) -> Any:
         """Return the object that a received handle stands for."""
         return self._received[handle] if handle >= 0 else self._named[~handle]
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.run.unfinished import program_digest
+from kubeproof.conformance.run.unfinished import hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
 
 EVERY_S = 30.0
@@ -29,7 +29,7 @@ class Checkpoint:
     def __init__(self, folder: Path, key: str, every_s: float = EVERY_S) -> None:
         self._path = folder / NAME
         self._key = key
-        self._version = program_digest(("impl", "conformance"))
+        self._version = hash_program(("impl", "conformance"))
         self._every_s = every_s
         self._last = time.monotonic()
 
@@ -61,7 +61,7 @@ class Checkpoint:
             problem = "expected a checkpoint of this version of kubeproof, got one of another version, whose states may differ"
             raise InvalidInput(str(self._path), None, f"{problem}; delete it, or resume it with that version")
 
-    def level_is_done(self, exploration: Exploration) -> None:
+    def save_if_due(self, exploration: Exploration) -> None:
         """Save the state if `every_s` seconds have passed since the last time."""
         if time.monotonic() - self._last >= self._every_s:
             arrays, values = exploration.export()

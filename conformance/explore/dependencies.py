@@ -31,9 +31,9 @@ _NEVER_RUN = re.compile(r"^if TYPE_CHECKING:\n(?:[ \t].*\n|\n)+", re.MULTILINE)
 _COMPUTES_NAMES = re.compile(r"(?:import_module|__import__|exec_module|run_module|run_path|exec)\(")
 
 
-def files_of(code: Iterable[Path]) -> list[Path]:
+def find_dependencies(code: Iterable[Path]) -> list[Path]:
     """Return the sorted files that this code depends on: modules, and the data files next to kubeproof's own modules."""
-    finder = _Places()
+    finder = _ModuleFinder()
     found: set[Path] = set()
     waiting = [*code]
     while waiting:
@@ -44,7 +44,7 @@ def files_of(code: Iterable[Path]) -> list[Path]:
         if is_installed(path):
             continue
         text = path.read_text(encoding="utf-8", errors="replace")
-        waiting += finder.imported(path, _NEVER_RUN.sub("", text) if "TYPE_CHECKING" in text else text)
+        waiting += finder.find_imports(path, _NEVER_RUN.sub("", text) if "TYPE_CHECKING" in text else text)
         if not path.is_relative_to(ENGINE) and _COMPUTES_NAMES.search(text):
             waiting += [module for folder in (path.parent, *EVERYTHING) for module in folder.rglob("*.py")]
     folders = {path.parent for path in found if path.is_relative_to(PACKAGE) and not is_installed(path)}
@@ -61,14 +61,14 @@ def is_installed(path: Path) -> bool:
     return not {"site-packages", "dist-packages"}.isdisjoint(location.parts)
 
 
-class _Places:
+class _ModuleFinder:
     """Finds the files of modules by name, as Python would, and caches the results."""
 
     def __init__(self) -> None:
         self._tops: dict[str, tuple[list[Path], list[Path]]] = {}
         self._inside: dict[tuple[Path, str], tuple[list[Path], list[Path]]] = {}
 
-    def imported(self, path: Path, text: str) -> Iterator[Path]:
+    def find_imports(self, path: Path, text: str) -> Iterator[Path]:
         """Yield the files of the modules that a source text imports, and of their parent packages."""
         text = text.replace("\\\n", " ")
         for match in _IMPORT.finditer(text):
@@ -78,9 +78,9 @@ class _Places:
             leading_dots = len(origin) - len(package)
             relative_to = [path.parents[leading_dots - 1]] if leading_dots else None
             for name in filter(None, _NAME.findall(match[1])):
-                yield from self._files([*filter(None, package.split(".")), *name.split(".")], relative_to)
+                yield from self._resolve([*filter(None, package.split(".")), *name.split(".")], relative_to)
 
-    def _files(self, parts: list[str], folders: list[Path] | None) -> Iterator[Path]:
+    def _resolve(self, parts: list[str], folders: list[Path] | None) -> Iterator[Path]:
         """Yield the files of a module and of its packages.
 
         The last `parts` may be names inside the module. `folders` is where a relative import starts, and None for an absolute
@@ -90,21 +90,21 @@ class _Places:
             if new := moved_to(".".join(parts)):
                 parts = new.split(".")
             if parts[0] not in self._tops:
-                self._tops[parts[0]] = _top(parts[0])
+                self._tops[parts[0]] = _find_top_level_module(parts[0])
             files, folders = self._tops[parts.pop(0)]
             yield from files
         for part in parts:
             found: list[Path] = []
             for folder in folders:
                 if (folder, part) not in self._inside:
-                    self._inside[folder, part] = _in_folder(folder, part)
+                    self._inside[folder, part] = _find_submodule(folder, part)
                 files, inner = self._inside[folder, part]
                 yield from files
                 found += inner
             folders = found
 
 
-def _top(name: str) -> tuple[list[Path], list[Path]]:
+def _find_top_level_module(name: str) -> tuple[list[Path], list[Path]]:
     """Return the file of a top-level module and the folders of its submodules. The standard library is ignored."""
     if name in sys.stdlib_module_names:
         return [], []
@@ -118,7 +118,7 @@ def _top(name: str) -> tuple[list[Path], list[Path]]:
     return [file] if file else [], [Path(location) for location in spec.submodule_search_locations or ()]
 
 
-def _in_folder(folder: Path, name: str) -> tuple[list[Path], list[Path]]:
+def _find_submodule(folder: Path, name: str) -> tuple[list[Path], list[Path]]:
     """Return the file of a module in a package's folder, and the folders of its submodules."""
     module = folder / f"{name}.py"
     package = folder / name

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import pair_key
+from kubeproof.conformance.explore.compiled.hashing import make_pair_key
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     FIRST_SENT,
@@ -35,11 +35,11 @@ from kubeproof.conformance.explore.liveness import Lasso
 from kubeproof.conformance.explore.system import Event, Local, Model
 from kubeproof.conformance.run.limits import Limits
 
-OWN = -1
+NO_MESSAGE = -1
 """The message id of a step that is caused by an event."""
 
 
-class _Taken(NamedTuple):
+class _EdgeSteps(NamedTuple):
     """Parallel arrays with one local step per edge: the ids of the local state before it, of its message, and of the step."""
 
     edges: Ints
@@ -69,7 +69,7 @@ class ExploredGraph(FairGraph):
         model = search.model
         self.rows = search.stored.rows[: search.statistics.distinct, : len(model.component_names)]
         source, target, via = search.edges
-        taken = _Taken(*map(np.concatenate, zip(*self._follow_edges(), strict=True)))
+        taken = _EdgeSteps(*map(np.concatenate, zip(*self._follow_edges(), strict=True)))
         numbers, positions, step_indices = _find_distinct(taken.steps)
         self.uses = taken.edges, step_indices
         self.steps = [
@@ -77,17 +77,17 @@ class ExploredGraph(FairGraph):
         ]
         event_classes: dict[int, Hashable] = {}
         for index, number in enumerate(numbers.tolist()):
-            if taken.messages[positions[index]] == OWN:
+            if taken.messages[positions[index]] == NO_MESSAGE:
                 event_classes[number] = self._classify(index)
         class_numbers = Interned[Hashable]()
         moves, _, move_of_edge = _find_distinct(via)
         classes = np.array([class_numbers.number(event_classes.get(move, move)) for move in moves.tolist()], np.int32)
-        faults = search.steps.budgets.costs_with([budget for budget in model.budgets if budget != model.time_budget])
-        is_fault = np.isin(search.steps.costs(moves), faults)
+        faults = search.steps.budgets.list_costs_using([budget for budget in model.budgets if budget != model.time_budget])
+        is_fault = np.isin(search.steps.find_edge_costs(moves), faults)
         self.edges = Edges(source, target, classes[move_of_edge], is_fault[move_of_edge], np.zeros(len(via), np.bool_))
 
     def number(self, component: int, local: Local) -> int:
-        return self._search.steps.ids.local_id(component, local)
+        return self._search.steps.ids.intern_local(component, local)
 
     def get_local(self, number: int) -> Local:
         return self._search.steps.ids.states[number]
@@ -109,9 +109,9 @@ class ExploredGraph(FairGraph):
             namesakes = [event for event, other in zip(namesakes, steps, strict=True) if other and other[:2] == step[:2]]
         return component, self._search.model.classify(before, next(iter(namesakes), cause))
 
-    def _follow_edges(self) -> Iterator[_Taken]:
+    def _follow_edges(self) -> Iterator[_EdgeSteps]:
         """Yield the local steps of all edges, those of one edge in the order in which they are taken."""
-        table = self._search.steps.table()
+        table = self._search.steps.get_table()
         source, _, via = self._search.edges
         locals_ = self.rows[source]
         order = np.argsort(table.keys)
@@ -120,26 +120,26 @@ class ExploredGraph(FairGraph):
         delivering = np.flatnonzero(via < 0).astype(np.int32)
         arriving = deque([(delivering, -1 - via[delivering])])
 
-        def take(edges: Ints, messages: Ints, steps: Ints) -> _Taken:
+        def take(edges: Ints, messages: Ints, steps: Ints) -> _EdgeSteps:
             components = table.steps[steps, COMPONENT]
             before = locals_[edges, components]
             locals_[edges, components] = table.steps[steps, STATE]
             arriving.extend(_list_calls(table, edges, steps))
-            return _Taken(edges, before, messages, steps)
+            return _EdgeSteps(edges, before, messages, steps)
 
         for edges, steps in self._list_first_steps(table):
-            yield take(edges, np.full(len(edges), OWN, np.int32), steps)
+            yield take(edges, np.full(len(edges), NO_MESSAGE, np.int32), steps)
         while arriving:
             edges, messages = arriving.popleft()
             receivers = locals_[edges, table.destination[messages]]
-            yield take(edges, messages, receipts[np.searchsorted(keys, pair_key(receivers, messages))])
+            yield take(edges, messages, receipts[np.searchsorted(keys, make_pair_key(receivers, messages))])
 
     def _list_first_steps(self, table: StepTable) -> Iterator[tuple[Ints, Ints]]:
         """Yield the edges of events with their steps, and those of joint events once for each part."""
         source, _, via = self._search.edges
         edges = np.flatnonzero((via >= 0) & (via < VIA_DROP)).astype(np.int32)
         yield edges, via[edges]
-        joint = self._search.steps.world(numbered=True, exact=False).joint
+        joint = self._search.steps.make_parameters(numbered=True, exact=False).joint
         for number, parts in enumerate(joint[:, :-1].tolist()):
             edges = np.flatnonzero(via == VIA_JOINT + number).astype(np.int32)
             for component, part in enumerate(parts):

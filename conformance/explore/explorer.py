@@ -26,11 +26,11 @@ from kubeproof.conformance.explore.budgets import BudgetTable
 from kubeproof.conformance.explore.compiled.rows import note_first
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Fingerprints, Ints, Numbers
 from kubeproof.conformance.explore.frontier import PIECE, Chunks, Frontier, Store
-from kubeproof.conformance.explore.judge import DEADLOCK, Broken, Judge
+from kubeproof.conformance.explore.judge import DEADLOCK, Broken, InvariantChecker
 from kubeproof.conformance.explore.learner import Learner
 from kubeproof.conformance.explore.local_steps import LocalSteps
 from kubeproof.conformance.explore.saving import Saved
-from kubeproof.conformance.explore.seen import Seen
+from kubeproof.conformance.explore.seen import VisitedStates
 from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.explore.worker import FOUND_MAX, Report, Task, Worker
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -94,12 +94,12 @@ class Exploration:
         self._progress = progress
         self._components = len(model.component_names)
         width = self._components + 1 + model.messages_max
-        world = self.steps.world(numbered=numbered, exact=exact)
+        world = self.steps.make_parameters(numbered=numbered, exact=exact)
         self._world = world
-        self._properties = Judge(model, self.steps.ids)
+        self._properties = InvariantChecker(model, self.steps.ids)
         self._workers = [Worker(number, model, world, self._properties) for number in range(1 if numbered else threads)]
         self._learner = Learner(model, self.steps, threads)
-        self._seen = Seen(numbered=numbered, states=2 * len(self._workers) * FOUND_MAX)
+        self._seen = VisitedStates(numbered=numbered, states=2 * len(self._workers) * FOUND_MAX)
         self._frontier: Frontier
         if numbered:
             self._frontier = self.stored = Store(width)
@@ -130,19 +130,19 @@ class Exploration:
 
     def coverage(self) -> tuple[Counter[str], Counter[str]]:
         """Count how often each kind of event, and each label of a step, was taken."""
-        return self.steps.coverage(self._taken())
+        return self.steps.count_coverage(self._sum_step_counts())
 
     def taken_steps(self) -> Iterator[Transition]:
         """Yield each local step that was taken at least once."""
-        return self.steps.taken_steps(self._taken())
+        return self.steps.decode_taken_steps(self._sum_step_counts())
 
-    def _taken(self) -> Numbers:
+    def _sum_step_counts(self) -> Numbers:
         taken = np.zeros(max(len(worker.taken) for worker in self._workers), np.int64)
         for worker in self._workers:
             taken[: len(worker.taken)] += worker.taken
         return taken
 
-    def _totals(self) -> Numbers:
+    def _sum_totals(self) -> Numbers:
         totals: Numbers = np.sum([worker.totals for worker in self._workers], axis=0)
         return totals
 
@@ -161,7 +161,7 @@ class Exploration:
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         self.search()
-        self.applies = liveness.judge(self, self._limits)
+        self.applies = liveness.check_liveness(self, self._limits)
 
     def search(self) -> None:
         """Visit every state, and check `always`, `sometimes` and `may_end`, but neither `recoverable` nor `eventually`.
@@ -169,18 +169,23 @@ class Exploration:
         Raises Broken after the first level in which a property does not hold, or LimitReached.
         """
         if not self.statistics.distinct:
-            self._begin()
-        with ThreadPoolExecutor(len(self._workers)) as executor, self._learner, _frozen():
-            self._turn()
+            self._add_initial_state()
+        with ThreadPoolExecutor(len(self._workers)) as executor, self._learner, _freeze_gc():
+            self._advance_level()
             while self._expand_level(executor):
-                self._turn()
+                self._advance_level()
         self._raise_broken()
 
     def export(self) -> Saved:
         """Return the whole state of the search. Call this between two levels."""
         steps = self.steps.export()
         arrays = {f"steps{name}": array for name, array in steps.arrays.items()}
-        arrays |= {**self._seen.table._asdict(), "numbers": self._seen.numbers, "taken": self._taken(), "totals": self._totals()}
+        arrays |= {
+            **self._seen.table._asdict(),
+            "numbers": self._seen.numbers,
+            "taken": self._sum_step_counts(),
+            "totals": self._sum_totals(),
+        }
         arrays |= self._workers[0].export() | self._frontier.export()
         return Saved(arrays, {"steps": dict(steps.values), "statistics": asdict(self.statistics), "witnessed": self.witnessed})
 
@@ -195,25 +200,25 @@ class Exploration:
         self._workers[0].restore(arrays)
         self._properties.restore(values["witnessed"])
 
-    def _begin(self) -> None:
-        buffers = self._frontier.room(0, 1)
+    def _add_initial_state(self) -> None:
+        buffers = self._frontier.reserve(0, 1)
         row = buffers.rows[:1]
         row[:] = -1
         for component, state in enumerate(self.model.system.initial()):
-            row[0, component] = self.steps.local_id(component, state)
+            row[0, component] = self.steps.intern_local(component, state)
         row[0, self._components] = BudgetTable.FIRST
         buffers.parents[0] = -1
         buffers.reached[0] = 0
-        note_first(self._world, self.steps.table(), row[0], self._seen.table, self._seen.numbers)
+        note_first(self._world, self.steps.get_table(), row[0], self._seen.table, self._seen.numbers)
         self._frontier.keep(0, 1)
         self.statistics.distinct = 1
         self.statistics.levels.append(1)
-        self._properties.look_at(row, np.full(1, CHANGED_MANY, np.int32), 0, 0)
+        self._properties.scan_states(row, np.full(1, CHANGED_MANY, np.int32), 0, 0)
 
-    def _turn(self) -> None:
+    def _advance_level(self) -> None:
         """Advance to the next level. Its states were checked when they were found."""
         self._raise_broken()
-        self._frontier.turn()
+        self._frontier.advance_level()
         if self._progress is not None:
             self._progress(self)
 
@@ -225,7 +230,7 @@ class Exploration:
         """Expand all rows of the level. Returns whether new states were found."""
         workers = len(self._workers)
         size = PIECE if workers == 1 else min(PIECE, max(PIECE_MIN, self.statistics.levels[-1] // (PIECES_EACH * workers)))
-        pieces = iter(self._frontier.pieces(size))
+        pieces = iter(self._frontier.split_level(size))
         every_row = np.arange(size, dtype=np.int32)
         waiting: deque[Task] = deque()
         tasks_per_worker = TASKS_MIN
@@ -235,7 +240,7 @@ class Exploration:
             waiting.extend(Task(piece, every_row[: len(piece.contents)]) for piece in more)
             if not waiting:
                 break
-            is_complete = self._round(executor, waiting)
+            is_complete = self._run_round(executor, waiting)
             tasks_per_worker = min(2 * tasks_per_worker, TASKS_MAX) if is_complete else TASKS_MIN
         if not self.statistics.levels[-1]:
             self.statistics.levels.pop()
@@ -243,7 +248,7 @@ class Exploration:
         self.statistics.depth += 1
         return True
 
-    def _round(self, executor: ThreadPoolExecutor, waiting: deque[Task]) -> bool:
+    def _run_round(self, executor: ThreadPoolExecutor, waiting: deque[Task]) -> bool:
         """Let all workers expand tasks, then compute the missing steps. Returns whether none was missing.
 
         Unfinished tasks return to the front of the queue.
@@ -252,17 +257,17 @@ class Exploration:
         map_in_threads: Callable[..., Iterator[Any]] = map if len(self._workers) == 1 else executor.map
         known = self.statistics.distinct
         workers = len(self._workers)
-        self._seen.make_room(known + 2 * workers * FOUND_MAX, map_in_threads)
+        self._seen.reserve(known + 2 * workers * FOUND_MAX, map_in_threads)
         # Each worker gets an equal part of the free capacity, less what its last task may add beyond that.
-        quota = (self._seen.room - known) // workers - FOUND_MAX
+        quota = (self._seen.capacity - known) // workers - FOUND_MAX
         reports_by_worker = map_in_threads(lambda worker: self._work(worker, waiting, quota), self._workers)
         reports = [report for worker_reports in reports_by_worker for report in worker_reports]
         for report in reports:
             if report.endless:
-                raise self.steps.endless(report.endless)
+                raise self.steps.make_chain_error(report.endless)
             self.statistics.distinct += report.found
             self.statistics.levels[-1] += report.found
-        self._note_totals(self._totals())
+        self._note_totals(self._sum_totals())
         waiting.extendleft(task for report in reversed(reports) for task in reversed(report.left))
         missing = [pair for report in reports for pair in report.missing]
         if missing:
@@ -284,7 +289,7 @@ class Exploration:
 
 
 @contextmanager
-def _frozen() -> Iterator[None]:
+def _freeze_gc() -> Iterator[None]:
     """Keep the garbage collector from visiting existing objects, such as all those of imported libraries, again and again."""
     if gc.get_freeze_count():
         yield

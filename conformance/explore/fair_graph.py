@@ -17,9 +17,20 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.graph import by_source, components, reachable, way_between
+from kubeproof.conformance.explore.compiled.graph import (
+    find_reachable,
+    find_shortest_path,
+    find_strong_components,
+    index_by_source,
+)
 from kubeproof.conformance.explore.compiled.tables import Ints
-from kubeproof.conformance.explore.fairness import Duty, Marks, duties, fair_component, round_trip
+from kubeproof.conformance.explore.fairness import (
+    FairnessCondition,
+    Marks,
+    build_fair_loop,
+    find_fair_component,
+    list_fairness_conditions,
+)
 from kubeproof.conformance.explore.liveness import Lasso
 from kubeproof.conformance.explore.system import Local, Transition
 
@@ -95,8 +106,8 @@ class FairGraph(ABC):
     def mark_reachable(self, begin: Marks) -> Marks:
         """Return for each state whether it is one of these, or can be reached from one."""
         source, target, *_ = self.edges
-        first, targets = by_source(source[target != OUTSIDE], target[target != OUTSIDE], len(begin))
-        reached: Marks = reachable(first, targets, begin)
+        first, targets = index_by_source(source[target != OUTSIDE], target[target != OUTSIDE], len(begin))
+        reached: Marks = find_reachable(first, targets, begin)
         return reached
 
     def find_fair_run(self, runs: Runs) -> FairRun | None:
@@ -112,22 +123,27 @@ class FairGraph(ABC):
         classes = np.concatenate([np.where(runs.obligatory[starts_inside], classes, -1), np.full(len(inner_states), -1)]).astype(
             np.int32
         )
-        first, targets = by_source(source, target, count + 1)
+        first, targets = index_by_source(source, target, count + 1)
         begin = np.append(runs.begin & runs.inside, False)
         recurring = np.append(runs.recurring, False)
-        inside = reachable(first, targets, begin) & np.append(runs.inside, False)
-        component = components(first, targets, inside)
+        inside = find_reachable(first, targets, begin) & np.append(runs.inside, False)
+        component = find_strong_components(first, targets, inside)
         component[~np.isin(component, component[recurring])] = -1
-        fair = fair_component(component, source, target, classes) if (component >= 0).any() else None
+        fair = find_fair_component(component, source, target, classes) if (component >= 0).any() else None
         if fair is None:
             return None
         members = component == fair
-        loop = round_trip(first, targets, members, [*duties(members, source, target, classes), Duty(recurring, set())])
+        loop = build_fair_loop(
+            first,
+            targets,
+            members,
+            [*list_fairness_conditions(members, source, target, classes), FairnessCondition(recurring, set())],
+        )
         if begin[loop[0]]:
             return FairRun(loop[:1], loop)
         is_entry = np.arange(count + 1) == loop[0]
-        can_enter = reachable(*by_source(target, source, count + 1), is_entry)
-        return FairRun(way_between(first, targets, inside, int(np.argmax(begin & can_enter)), is_entry).tolist(), loop)
+        can_enter = find_reachable(*index_by_source(target, source, count + 1), is_entry)
+        return FairRun(find_shortest_path(first, targets, inside, int(np.argmax(begin & can_enter)), is_entry).tolist(), loop)
 
     def choose_edges(self, states: Sequence[int], runs: Runs) -> list[int]:
         """Return the allowed edges along these states. One from a state to itself is omitted, unless it is obligatory."""

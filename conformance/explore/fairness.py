@@ -4,8 +4,8 @@ A loop in which a message is deliverable all the time but never delivered is no 
 grouped into *fairness classes*, such as "the timeout of node 1". A loop is fair if every class either happens in it or is
 disabled in one of its states.
 
-liveness.py and fair_graph.py first choose a strongly connected component that has such a loop (`fair_component`), and then
-construct the loop (`round_trip`). `is_fair` confirms a loop independently of the search's tables.
+liveness.py and fair_graph.py first choose a strongly connected component that has such a loop (`find_fair_component`), and then
+construct the loop (`build_fair_loop`). `is_fair` confirms a loop independently of the search's tables.
 """
 
 from __future__ import annotations
@@ -17,33 +17,33 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kubeproof.conformance.explore.compiled.graph import way_between
+from kubeproof.conformance.explore.compiled.graph import find_shortest_path
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 from kubeproof.conformance.explore.local_steps import LocalSteps
-from kubeproof.conformance.explore.plain import RECEIVE, GlobalState, Move, UnderWay, is_inside, moves, take
+from kubeproof.conformance.explore.plain import RECEIVE, GlobalState, Move, UnderWay, generate_moves, is_within_bounds, take
 from kubeproof.conformance.explore.system import Model
 
 Marks = NDArray[np.bool_]
 
 
-class Duty(NamedTuple):
+class FairnessCondition(NamedTuple):
     """What a fair loop owes one class: it visits a state where the class is disabled (`idle`), or takes one of its `edges`."""
 
     idle: Marks
     edges: set[tuple[int, int]]
 
-    def is_done(self, path: Sequence[int]) -> bool:
+    def is_met_by(self, path: Sequence[int]) -> bool:
         """Return whether a path through these states meets the condition."""
         return any(self.idle[state] for state in path) or any(step in self.edges for step in pairwise(path))
 
 
-def classes_of(steps: LocalSteps, via: Ints, unfair: frozenset[str]) -> Ints:
+def classify_edges(steps: LocalSteps, via: Ints, unfair: frozenset[str]) -> Ints:
     """Return the number of each edge's fairness class, or -1 for an action that need not happen."""
     kinds: dict[Hashable, int] = {None: -1}
     numbers = []
     distinct_labels, inverse = np.unique(via, return_inverse=True)
     for label in distinct_labels.tolist():
-        kind = steps.kind(label)
+        kind = steps.classify_edge(label)
         # The kind of a component's own event is a pair of the component and the name.
         name = kind[1] if isinstance(kind, tuple) and not isinstance(kind, UnderWay) else kind
         numbers.append(-1 if name in unfair else kinds.setdefault(kind, len(kinds)))
@@ -51,7 +51,7 @@ def classes_of(steps: LocalSteps, via: Ints, unfair: frozenset[str]) -> Ints:
     return classes
 
 
-def fair_component(component: Ints, source: Ints, target: Ints, classes: Ints) -> int | None:
+def find_fair_component(component: Ints, source: Ints, target: Ints, classes: Ints) -> int | None:
     """Find a strongly connected component with a fair loop: every action enabled in all of its states happens inside it."""
     starts_inside = component[source] >= 0
     stays_inside = starts_inside & (component[source] == component[target])
@@ -71,7 +71,7 @@ def fair_component(component: Ints, source: Ints, target: Ints, classes: Ints) -
     return int(np.argmax(fair)) if fair.any() else None
 
 
-def duties(members: Marks, source: Ints, target: Ints, classes: Ints) -> list[Duty]:
+def list_fairness_conditions(members: Marks, source: Ints, target: Ints, classes: Ints) -> list[FairnessCondition]:
     """Return the conditions of a fair loop in a component, one for each fairness class."""
     is_obligatory = members[source] & (classes >= 0)
     conditions = []
@@ -80,26 +80,26 @@ def duties(members: Marks, source: Ints, target: Ints, classes: Ints) -> list[Du
         idle = members.copy()
         idle[source[of_class]] = False
         stays = of_class & members[target]
-        conditions.append(Duty(idle, set(zip(source[stays].tolist(), target[stays].tolist(), strict=True))))
+        conditions.append(FairnessCondition(idle, set(zip(source[stays].tolist(), target[stays].tolist(), strict=True))))
     return conditions
 
 
-def round_trip(first: Numbers, targets: Ints, members: Marks, conditions: Sequence[Duty]) -> list[int]:
+def build_fair_loop(first: Numbers, targets: Ints, members: Marks, conditions: Sequence[FairnessCondition]) -> list[int]:
     """Return a loop through a component that meets all conditions. The first state is repeated at the end."""
     start = int(np.argmax(members))
     path = [start]
     for condition in conditions:
-        if not condition.is_done(path):
+        if not condition.is_met_by(path):
             goals = condition.idle.copy()
             goals[[source for source, _ in condition.edges]] = True
             if not goals[path[-1]]:
-                path += way_between(first, targets, members, path[-1], goals).tolist()[1:]
+                path += find_shortest_path(first, targets, members, path[-1], goals).tolist()[1:]
             if not condition.idle[path[-1]]:
                 path.append(next(target for source, target in condition.edges if source == path[-1]))
     if len(path) == 1 or path[-1] != start:
         is_start = np.zeros_like(members)
         is_start[start] = True
-        path += way_between(first, targets, members, path[-1], is_start).tolist()[1:]
+        path += find_shortest_path(first, targets, members, path[-1], is_start).tolist()[1:]
     return path
 
 
@@ -112,12 +112,12 @@ def is_fair(model: Model, loop: Sequence[GlobalState], unfair: frozenset[str]) -
     done: set[Hashable] = set()
     for state, following in zip(loop, [*loop[1:], loop[0]], strict=True):
         enabled: set[Hashable] = set()
-        for move in moves(model, state):
+        for move in generate_moves(model, state):
             reached = take(model, state, move)
-            kind = _kind(model, move)
+            kind = _classify_move(model, move)
             if kind is None or move.name in unfair:
                 continue
-            if reached is not None and is_inside(model, reached[1]):
+            if reached is not None and is_within_bounds(model, reached[1]):
                 enabled.add(kind)
                 if reached[1] == following:
                     done.add(kind)
@@ -125,7 +125,7 @@ def is_fair(model: Model, loop: Sequence[GlobalState], unfair: frozenset[str]) -
     return always_enabled is not None and always_enabled <= done
 
 
-def _kind(model: Model, move: Move) -> Hashable:
+def _classify_move(model: Model, move: Move) -> Hashable:
     """Return the fairness class of a move, in the same form as `LocalSteps` does for an edge."""
     if move.under_way is not None:
         return move.under_way if move.name == RECEIVE else None

@@ -34,7 +34,7 @@ class Piece(NamedTuple):
     contents: NDArray[Any]
     reached: Marks
 
-    def rows(self, buffer: Ints | None = None) -> Ints:
+    def unpack_rows(self, buffer: Ints | None = None) -> Ints:
         """Return the unpacked rows. Passing a `buffer` for them saves the time for clearing new memory."""
         if self.contents.dtype == np.int32:
             return self.contents
@@ -43,7 +43,7 @@ class Piece(NamedTuple):
         return unpacked
 
 
-class Room(NamedTuple):
+class RowBuffers(NamedTuple):
     """Output buffers for new states: their rows, how they were reached, their parents, and the component that has changed.
 
     `number` is that of the first new state, or 0 if states are not numbered.
@@ -59,26 +59,26 @@ class Room(NamedTuple):
 class Frontier(Protocol):
     """The level that is being expanded, and the next one, which several workers fill."""
 
-    def pieces(self, size: int = PIECE) -> Iterator[Piece]:
+    def split_level(self, size: int = PIECE) -> Iterator[Piece]:
         """Yield the rows of the current level in pieces of at most `size`."""
 
-    def room(self, worker: int, least: int) -> Room:
+    def reserve(self, worker: int, least: int) -> RowBuffers:
         """Return buffers with capacity for at least `least` new rows."""
 
     def keep(self, worker: int, count: int) -> None:
         """Add the first `count` rows of the worker's buffers to the next level."""
 
-    def turn(self) -> None:
+    def advance_level(self) -> None:
         """Make the next level, which is complete, the current one."""
 
-    def store(self) -> Ints:
+    def get_all_rows(self) -> Ints:
         """Return the rows of all levels, or an empty array if they are not kept."""
 
     def export(self) -> dict[str, Ints]:
-        """Return the contents for a checkpoint. Call this right after `turn`."""
+        """Return the contents for a checkpoint. Call this right after `advance_level`."""
 
     def restore(self, saved: Mapping[str, Ints]) -> None:
-        """Load exported contents. The following `turn` makes the exported level the current one."""
+        """Load exported contents. The following `advance_level` makes the exported level the current one."""
 
 
 class Chunks:
@@ -93,17 +93,17 @@ class Chunks:
         self._parents = [np.empty(CHUNK, np.int32) for _ in range(workers)]
         self._changed = [np.empty(CHUNK, np.int32) for _ in range(workers)]
 
-    def pieces(self, size: int = PIECE) -> Iterator[Piece]:
+    def split_level(self, size: int = PIECE) -> Iterator[Piece]:
         while self._level:
             _, rows, reached = self._level.popleft()
             for start in range(0, len(rows), size):
                 yield Piece(0, rows[start : start + size], reached[start : start + size])
 
-    def room(self, worker: int, least: int) -> Room:
+    def reserve(self, worker: int, least: int) -> RowBuffers:
         chunk, filled = self._open[worker]
         if len(chunk) - filled < least:
             if filled:
-                self._next.append(_packed(chunk[:filled], self._reached[worker]))
+                self._next.append(_pack_rows(chunk[:filled], self._reached[worker]))
             if len(chunk) < least:
                 chunk = np.empty((max(CHUNK, least), self._width), np.int32)
                 self._reached[worker] = np.empty(len(chunk), np.uint16)
@@ -113,33 +113,33 @@ class Chunks:
         if capacity > len(self._parents[worker]):
             self._parents[worker] = np.empty(capacity, np.int32)
             self._changed[worker] = np.empty(capacity, np.int32)
-        return Room(0, chunk[filled:], self._reached[worker][filled:], self._parents[worker], self._changed[worker])
+        return RowBuffers(0, chunk[filled:], self._reached[worker][filled:], self._parents[worker], self._changed[worker])
 
     def keep(self, worker: int, count: int) -> None:
         chunk, filled = self._open[worker]
         self._open[worker] = chunk, filled + count
 
-    def turn(self) -> None:
+    def advance_level(self) -> None:
         for worker, (chunk, filled) in enumerate(self._open):
             if filled:
-                self._next.append(_packed(chunk[:filled], self._reached[worker]))
+                self._next.append(_pack_rows(chunk[:filled], self._reached[worker]))
                 self._open[worker] = chunk, 0
         self._level = deque(self._next)
         self._next = []
 
-    def store(self) -> Ints:
+    def get_all_rows(self) -> Ints:
         return np.empty((0, self._width), np.int32)
 
     def export(self) -> dict[str, Ints]:
-        return {"rows": np.concatenate([piece.rows() for piece in self._level])}
+        return {"rows": np.concatenate([piece.unpack_rows() for piece in self._level])}
 
     def restore(self, saved: Mapping[str, Ints]) -> None:
         rows = saved["rows"]
         reached = np.zeros(CHUNK, np.uint16)
-        self._next += [_packed(np.array(rows[at : at + CHUNK]), reached) for at in range(0, len(rows), CHUNK)]
+        self._next += [_pack_rows(np.array(rows[at : at + CHUNK]), reached) for at in range(0, len(rows), CHUNK)]
 
 
-def _packed(rows: Ints, reached: Marks) -> Piece:
+def _pack_rows(rows: Ints, reached: Marks) -> Piece:
     """Copy rows into a piece, with 16 bits per id if all fit. Packed ids are stored plus 1, since the padding is -1."""
     reached = reached[: len(rows)].copy()
     if rows.max() > PACKED_MAX:
@@ -168,28 +168,28 @@ class Store:
     def parents(self) -> Ints:
         return self._parents[: self.count]
 
-    def pieces(self, size: int = PIECE) -> Iterator[Piece]:
+    def split_level(self, size: int = PIECE) -> Iterator[Piece]:
         start, stop = self._level
         for at in range(start, stop, size):
             yield Piece(at, self._rows[at : min(at + size, stop)], self._reached)
 
-    def room(self, _worker: int, least: int) -> Room:
+    def reserve(self, _worker: int, least: int) -> RowBuffers:
         if len(self._rows) - self.count < least:
             size = 2 * len(self._rows) + least
-            self._rows = _enlarged(self._rows, (size, self._rows.shape[1]), self.count)
-            self._parents = _enlarged(self._parents, (size,), self.count)
+            self._rows = _enlarge(self._rows, (size, self._rows.shape[1]), self.count)
+            self._parents = _enlarge(self._parents, (size,), self.count)
         if len(self._changed) < len(self._rows) - self.count:
             self._reached = np.empty(len(self._rows) - self.count, np.uint16)
             self._changed = np.empty(len(self._rows) - self.count, np.int32)
-        return Room(self.count, self._rows[self.count :], self._reached, self._parents[self.count :], self._changed)
+        return RowBuffers(self.count, self._rows[self.count :], self._reached, self._parents[self.count :], self._changed)
 
     def keep(self, _worker: int, count: int) -> None:
         self.count += count
 
-    def turn(self) -> None:
+    def advance_level(self) -> None:
         self._level = (self._level[1], self.count)
 
-    def store(self) -> Ints:
+    def get_all_rows(self) -> Ints:
         return self._rows
 
     def export(self) -> dict[str, Ints]:
@@ -202,7 +202,7 @@ class Store:
         self._level = 0, int(saved["level"][0])
 
 
-def _enlarged(array: Ints, shape: tuple[int, ...], count: int) -> Ints:
+def _enlarge(array: Ints, shape: tuple[int, ...], count: int) -> Ints:
     larger = np.empty(shape, np.int32)
     larger[:count] = array[:count]
     return larger

@@ -14,7 +14,7 @@ from typing import Protocol
 from kubeproof.conformance.explore.compiled.tables import Ints
 from kubeproof.conformance.explore.frontier import Store
 from kubeproof.conformance.explore.local_steps import LocalSteps
-from kubeproof.conformance.explore.plain import GlobalState, UnderWay, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, UnderWay, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Model, Network
 
 Way = list[tuple[Action, GlobalState]]
@@ -43,27 +43,27 @@ def way_to(graph: Graph, state: int) -> Way:
     chain = [state]
     while chain[-1]:
         chain.append(int(graph.stored.parents[chain[-1]]))
-    return replayed(graph.model, _states(graph, reversed(chain)))
+    return replay_states(graph.model, _decode_states(graph, reversed(chain)))
 
 
 def way_along(graph: Graph, states: list[int]) -> Way:
     """Return the path through these states, starting in the first of them, replayed by the system."""
-    return replayed(graph.model, _states(graph, iter(states)), anywhere=True)
+    return replay_states(graph.model, _decode_states(graph, iter(states)), anywhere=True)
 
 
-def replayed(model: Model, states: Iterator[GlobalState], *, anywhere: bool = False) -> Way:
+def replay_states(model: Model, states: Iterator[GlobalState], *, anywhere: bool = False) -> Way:
     """Return the actions between these states. The path starts in the initial state, unless it may start `anywhere`."""
     path: Way = []
     chain = list(states)
-    assert anywhere or chain[0] == first_state(model), "the explorer begins in another state than the system"
+    assert anywhere or chain[0] == make_initial_state(model), "the explorer begins in another state than the system"
     for state, wanted in pairwise(chain):
-        action = next((action for action, reached in successors(model, state) if reached == wanted), None)
+        action = next((action for action, reached in generate_successors(model, state) if reached == wanted), None)
         assert action is not None, f"the system does not take the step that the explorer took: {state} to {wanted}"
         path.append((action, wanted))
     return path
 
 
-def _states(graph: Graph, numbers: Iterator[int]) -> Iterator[GlobalState]:
+def _decode_states(graph: Graph, numbers: Iterator[int]) -> Iterator[GlobalState]:
     assert graph.stored is not None
     for number in numbers:
         yield decoded(graph, graph.stored.rows[number].tolist())

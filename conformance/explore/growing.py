@@ -14,7 +14,7 @@ from kubeproof.conformance.explore.compiled.hashing import copy_keys, copy_table
 from kubeproof.conformance.explore.compiled.tables import Ints, Words
 
 
-class Growing:
+class GrowingArray:
     """A dynamic array of numbers, or of rows if it has a `width`. `array` includes spare capacity, and `filled` does not.
 
     Appended values are buffered in a list until the array is read.
@@ -72,14 +72,14 @@ class Growing:
         self._waiting.append(value)
 
 
-class Table:
+class HashTable:
     """A hash map with open addressing, which compiled code fills. The key 0 marks an empty slot."""
 
     def __init__(self) -> None:
         self.keys: Words = np.zeros(1 << 12, np.uint64)
         self.values: Ints = np.zeros(1 << 12, np.int32)
 
-    def make_room(self, entries: int) -> None:
+    def reserve(self, entries: int) -> None:
         """Grow until this many entries fill at most half of the table."""
         while 2 * entries > len(self.keys):
             keys = np.zeros(2 * len(self.keys), np.uint64)
@@ -89,14 +89,14 @@ class Table:
             self.values = values
 
 
-class Keys:
+class HashSet:
     """A hash set with open addressing, which compiled code fills. The key 0 marks an empty slot."""
 
     def __init__(self) -> None:
         self.keys: Words = np.zeros(1 << 13, np.uint64)
         self.count = 0
 
-    def make_room(self, more: int) -> None:
+    def reserve_more(self, more: int) -> None:
         """Grow until this many further keys fill at most half of the table."""
         while 2 * (self.count + more) > len(self.keys):
             keys = np.zeros(2 * len(self.keys), np.uint64)

@@ -31,7 +31,7 @@ class Interned(Generic[Value]):
     def get(self, value: Value) -> int | None:
         """Return the number of a value, or None if it has none."""
         number = self._first.get(value)
-        while number is not None and not same_types(self.values[number], value):
+        while number is not None and not has_same_types(self.values[number], value):
             number = self._next.get(number)
         return number
 
@@ -49,7 +49,7 @@ class Interned(Generic[Value]):
         return number
 
 
-class Remembered(Generic[Value, Result]):
+class Memoized(Generic[Value, Result]):
     """A memoized pure function of one argument."""
 
     def __init__(self, function: Callable[[Value], Result]) -> None:
@@ -68,7 +68,7 @@ class Remembered(Generic[Value, Result]):
         return self._results[number]
 
 
-def same_types(one: Any, other: Any) -> bool:
+def has_same_types(one: Any, other: Any) -> bool:
     """Return whether two equal values have the same types at every depth.
 
     Types are compared in tuples, sets and mappings, and in the compared fields of dataclasses, attrs classes and msgspec
@@ -89,28 +89,28 @@ class _Comparisons(dict[type, Comparison | None]):
     """For each class, the comparison of the parts of two equal values; None if no parts are compared."""
 
     def __missing__(self, kind: type) -> Comparison | None:
-        self[kind] = _comparison(kind)
+        self[kind] = _choose_comparison(kind)
         return self[kind]
 
 
-def _comparison(kind: type) -> Comparison | None:
+def _choose_comparison(kind: type) -> Comparison | None:
     if issubclass(kind, tuple) and kind.__eq__ is tuple.__eq__:
-        return _in_order
+        return _compare_sequences
     if issubclass(kind, Set):
-        return _of_sets
+        return _compare_sets
     if issubclass(kind, Mapping):
-        return _of_mappings
-    names = _compared_fields(kind)
+        return _compare_mappings
+    names = _list_compared_fields(kind)
     if not names:
         return None
     if len(names) == 1:
         get_field = attrgetter(*names)
-        return lambda one, other: same_types(get_field(one), get_field(other))
+        return lambda one, other: has_same_types(get_field(one), get_field(other))
     get_fields = attrgetter(*names)
-    return lambda one, other: _in_order(get_fields(one), get_fields(other))
+    return lambda one, other: _compare_sequences(get_fields(one), get_fields(other))
 
 
-def _compared_fields(kind: Any) -> list[str]:
+def _list_compared_fields(kind: Any) -> list[str]:
     """Return the fields by which a dataclass, an attrs class or a msgspec Struct compares, and none for other classes."""
     if has_own_equality(kind):
         return []
@@ -129,7 +129,7 @@ def has_own_equality(kind: type) -> bool:
     return code is not None and not code.co_filename.startswith("<")
 
 
-def _in_order(one: Iterable[Any], other: Iterable[Any]) -> bool:
+def _compare_sequences(one: Iterable[Any], other: Iterable[Any]) -> bool:
     """Compare parts in order. This loop dominates the running time."""
     for part, counterpart in zip(one, other, strict=True):
         if part is not counterpart:
@@ -142,13 +142,13 @@ def _in_order(one: Iterable[Any], other: Iterable[Any]) -> bool:
     return True
 
 
-def _of_sets(one: Set[Any], other: Set[Any]) -> bool:
+def _compare_sets(one: Set[Any], other: Set[Any]) -> bool:
     equals = {part: part for part in other}
-    return all(same_types(part, equals[part]) for part in one)
+    return all(has_same_types(part, equals[part]) for part in one)
 
 
-def _of_mappings(one: Mapping[Any, Any], other: Mapping[Any, Any]) -> bool:
-    return _of_sets(one.keys(), other.keys()) and all(same_types(value, other[key]) for key, value in one.items())
+def _compare_mappings(one: Mapping[Any, Any], other: Mapping[Any, Any]) -> bool:
+    return _compare_sets(one.keys(), other.keys()) and all(has_same_types(value, other[key]) for key, value in one.items())
 
 
 _COMPARISONS = _Comparisons()

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.local_steps import LocalSteps
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.verdict import InvalidInput
 
 SCENARIOS_MAX = 64
@@ -22,14 +22,14 @@ WORTH_KEEPING = 500
 """Fewer steps than this are computed as fast as they are read."""
 
 
-def folder() -> Path:
+def get_cache_folder() -> Path:
     """Return the folder of the cache, which has one subfolder per exploration."""
-    return cache_folder("steps")
+    return locate_cache_folder("steps")
 
 
 def recall(key: str, steps: LocalSteps) -> int:
     """Load the steps saved under this key. Returns how many steps the system had computed then, 0 if there is no entry."""
-    path = folder() / key
+    path = get_cache_folder() / key
     if not path.is_dir():
         return 0
     try:
@@ -46,12 +46,12 @@ def keep(key: str, steps: LocalSteps) -> None:
     if steps.computed < WORTH_KEEPING:
         return
     try:
-        saving.write(folder() / key, steps.export())
-        _forget(sorted(folder().iterdir(), key=lambda path: path.stat().st_mtime)[:-SCENARIOS_MAX])
+        saving.write(get_cache_folder() / key, steps.export())
+        _evict(sorted(get_cache_folder().iterdir(), key=lambda path: path.stat().st_mtime)[:-SCENARIOS_MAX])
     except OSError:
         return
 
 
-def _forget(paths: Sequence[Path]) -> None:
+def _evict(paths: Sequence[Path]) -> None:
     for path in paths:
         shutil.rmtree(path, ignore_errors=True)

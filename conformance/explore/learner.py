@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable
 
-from kubeproof.conformance.explore.asking import Askers
+from kubeproof.conformance.explore.asking import StepPool
 from kubeproof.conformance.explore.local_steps import LocalSteps
 from kubeproof.conformance.explore.moves import KnownMoves, KnownSteps
 from kubeproof.conformance.explore.system import Model
@@ -22,9 +22,9 @@ class Learner:
     def __init__(self, model: Model, steps: LocalSteps, processes: int) -> None:
         self.seconds = 0.0
         self._steps = steps
-        self._askers = Askers(model, steps.parts, processes)
+        self._askers = StepPool(model, steps.parts, processes)
         self._moves = KnownMoves(steps.ids.images)
-        self.known: KnownSteps = self._moves.learn(steps.table(), len(steps.kinds), len(steps.ids.locals))
+        self.known: KnownSteps = self._moves.learn(steps.get_table(), len(steps.kinds), len(steps.ids.locals))
 
     def __enter__(self) -> Learner:
         self.learn(())  # the steps that were restored
@@ -37,5 +37,5 @@ class Learner:
         """Compute missing steps."""
         started = time.perf_counter()
         self._steps.learn(list(dict.fromkeys(missing)), self._askers)
-        self.known = self._moves.learn(self._steps.table(), len(self._steps.kinds), len(self._steps.ids.locals))
+        self.known = self._moves.learn(self._steps.get_table(), len(self._steps.kinds), len(self._steps.ids.locals))
         self.seconds += time.perf_counter() - started

@@ -14,12 +14,24 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.graph import by_source, components, reachable, way_between
+from kubeproof.conformance.explore.compiled.graph import (
+    find_reachable,
+    find_shortest_path,
+    find_strong_components,
+    index_by_source,
+)
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
-from kubeproof.conformance.explore.fairness import Marks, classes_of, duties, fair_component, is_fair, round_trip
+from kubeproof.conformance.explore.fairness import (
+    Marks,
+    build_fair_loop,
+    classify_edges,
+    find_fair_component,
+    is_fair,
+    list_fairness_conditions,
+)
 from kubeproof.conformance.explore.graph import Graph, Way, way_along, way_to
 from kubeproof.conformance.explore.judge import Broken
-from kubeproof.conformance.explore.predicates import results
+from kubeproof.conformance.explore.predicates import evaluate_predicate
 from kubeproof.conformance.explore.system import Eventually, Recoverable
 from kubeproof.conformance.run.limits import Limits
 
@@ -42,93 +54,97 @@ class NotReached(Broken):
         self.lasso = lasso
 
 
-def judge(exploration: Graph, limits: Limits) -> dict[str, bool]:
+def check_liveness(exploration: Graph, limits: Limits) -> dict[str, bool]:
     """Check `recoverable` and `eventually` once all states are known. Raises NotReached or LimitReached.
 
     Returns whether each applies, which it does if its `when` is true in some state.
     """
     for recoverable in exploration.model.recoverable:
         limits.check()
-        if (way := unrecoverable(exploration, recoverable)) is not None:
+        if (way := find_unrecoverable_path(exploration, recoverable)) is not None:
             raise NotReached(recoverable, Lasso(way, []))
     for eventually in exploration.model.eventually:
         limits.check()
-        if (lasso := never(exploration, eventually)) is not None:
+        if (lasso := find_lasso(exploration, eventually)) is not None:
             raise NotReached(eventually, lasso)
     applies: dict[str, bool] = {}
     goals: list[Recoverable | Eventually] = [*exploration.model.recoverable, *exploration.model.eventually]
     for goal in goals:
-        states = ([exploration.steps.ids.states[local] for local in row] for row in _rows(exploration))
-        applies[goal.id] = applies.get(goal.id, True) and any(results(goal.id, goal.when, [state])[0] for state in states)
+        states = ([exploration.steps.ids.states[local] for local in row] for row in _get_local_ids(exploration))
+        applies[goal.id] = applies.get(goal.id, True) and any(
+            evaluate_predicate(goal.id, goal.when, [state])[0] for state in states
+        )
     return applies
 
 
-def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
+def find_unrecoverable_path(exploration: Graph, wanted: Recoverable) -> Way | None:
     """Return a shortest path to a state from which the goal is unreachable, or None if there is none."""
     source, target, via = exploration.edges
     steps = exploration.steps
-    allowed = ~np.isin(steps.costs(via), steps.budgets.costs_with(wanted.without))
-    goal = marks(exploration, wanted.goal, wanted.id)
-    first, targets = by_source(target[allowed], source[allowed], len(goal))
-    stuck = marks(exploration, wanted.when, wanted.id) & ~reachable(first, targets, goal)
+    allowed = ~np.isin(steps.find_edge_costs(via), steps.budgets.list_costs_using(wanted.without))
+    goal = mark_states(exploration, wanted.goal, wanted.id)
+    first, targets = index_by_source(target[allowed], source[allowed], len(goal))
+    stuck = mark_states(exploration, wanted.when, wanted.id) & ~find_reachable(first, targets, goal)
     return way_to(exploration, int(np.argmax(stuck))) if stuck.any() else None
 
 
-def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
+def find_lasso(exploration: Graph, wanted: Eventually) -> Lasso | None:
     """Return a fair run that never reaches the goal, or None if there is none."""
     if exploration.model.symmetry is not None:
         raise ValueError("fair runs are looked for among all states, not only among one of each orbit")
     source, target, via = exploration.edges
-    is_not_goal = ~marks(exploration, wanted.goal, wanted.id)
-    first, targets = by_source(source, target, len(is_not_goal))
+    is_not_goal = ~mark_states(exploration, wanted.goal, wanted.id)
+    first, targets = index_by_source(source, target, len(is_not_goal))
     avoids_goal = is_not_goal[source] & is_not_goal[target]
-    inner_first, inner_targets = by_source(source[avoids_goal], target[avoids_goal], len(is_not_goal))
-    inside = reachable(inner_first, inner_targets, is_not_goal & marks(exploration, wanted.when, wanted.id))
+    inner_first, inner_targets = index_by_source(source[avoids_goal], target[avoids_goal], len(is_not_goal))
+    inside = find_reachable(inner_first, inner_targets, is_not_goal & mark_states(exploration, wanted.when, wanted.id))
     for state in exploration.ended:
         if inside[state]:
-            return Lasso(_way_within(exploration, first, targets, wanted, inside, state), [])
-    component = components(inner_first, inner_targets, inside)
-    classes = classes_of(exploration.steps, via, wanted.unfair)
-    fair = fair_component(component, source, target, classes)
+            return Lasso(_find_path_avoiding_goal(exploration, first, targets, wanted, inside, state), [])
+    component = find_strong_components(inner_first, inner_targets, inside)
+    classes = classify_edges(exploration.steps, via, wanted.unfair)
+    fair = find_fair_component(component, source, target, classes)
     if fair is None:
         return None
     members = component == fair
-    loop = round_trip(inner_first, inner_targets, members, duties(members, source, target, classes))
-    lasso = Lasso(_way_within(exploration, first, targets, wanted, inside, loop[0]), way_along(exploration, loop))
+    loop = build_fair_loop(inner_first, inner_targets, members, list_fairness_conditions(members, source, target, classes))
+    lasso = Lasso(_find_path_avoiding_goal(exploration, first, targets, wanted, inside, loop[0]), way_along(exploration, loop))
     states = [reached for _, reached in lasso.loop]
     assert is_fair(exploration.model, states, wanted.unfair), "the explorer's loop is not fair"
     return lasso
 
 
-def marks(exploration: Graph, holds: Callable[..., bool], id_: str = "") -> Marks:
+def mark_states(exploration: Graph, holds: Callable[..., bool], id_: str = "") -> Marks:
     """Return for each numbered state whether `holds`, a function of the property `id_`, is true of its local states."""
-    locals_ = np.ascontiguousarray(_rows(exploration))
+    locals_ = np.ascontiguousarray(_get_local_ids(exploration))
     # Each row is viewed as one value, so that the function is called only once for equal rows.
     row_values = locals_.view(np.dtype((np.void, locals_.itemsize * locals_.shape[1]))).ravel()
     _, first_indices, inverse = np.unique(row_values, return_index=True, return_inverse=True)
     known = exploration.steps.ids.states
     outcomes = np.array(
-        results(id_, holds, ([known[local] for local in row] for row in locals_[first_indices].tolist())), np.bool_
+        evaluate_predicate(id_, holds, ([known[local] for local in row] for row in locals_[first_indices].tolist())), np.bool_
     )
     marked: Marks = outcomes[inverse]
     return marked
 
 
-def _rows(exploration: Graph) -> Ints:
+def _get_local_ids(exploration: Graph) -> Ints:
     """Return the ids of the local states of each numbered state."""
     assert exploration.stored is not None
     return exploration.stored.rows[:, : len(exploration.model.component_names)]
 
 
-def _way_within(exploration: Graph, first: Numbers, targets: Ints, wanted: Eventually, inside: Marks, state: int) -> Way:
+def _find_path_avoiding_goal(
+    exploration: Graph, first: Numbers, targets: Ints, wanted: Eventually, inside: Marks, state: int
+) -> Way:
     """Return a path to `state` that passes a state in which `when` holds, and avoids the goal from there on."""
-    starts = np.flatnonzero(marks(exploration, wanted.when, wanted.id) & inside)
+    starts = np.flatnonzero(mark_states(exploration, wanted.when, wanted.id) & inside)
     goal = np.zeros_like(inside)
     goal[state] = True
     for start in starts.tolist():
         if start == state:
             return way_to(exploration, state)
-        between = way_between(first, targets, inside, start, goal).tolist()
+        between = find_shortest_path(first, targets, inside, start, goal).tolist()
         if between:
             return way_to(exploration, start) + way_along(exploration, between)
     raise AssertionError("a state that can be reached cannot be reached")

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.tables import COST, COST_SHIFT, SENT_COUNT, SENT_SHIFT, SIMPLE, StepTable, Words
-from kubeproof.conformance.explore.growing import Growing
+from kubeproof.conformance.explore.growing import GrowingArray
 
 # The limits of the bit fields in the first word of a move (`Moves` in compiled/tables.py).
 STEPS_MAX = 1 << 24
@@ -33,7 +33,7 @@ class KnownMoves:
     """Builds the moves of the components' own events incrementally."""
 
     def __init__(self, images: int) -> None:
-        self._events = Growing(dtype=np.uint64, width=1 + images)
+        self._events = GrowingArray(dtype=np.uint64, width=1 + images)
         self._steps = 1
         self._are_simple = False
 

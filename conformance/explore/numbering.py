@@ -16,10 +16,10 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import local_word, message_word
-from kubeproof.conformance.explore.growing import Growing
+from kubeproof.conformance.explore.compiled.hashing import hash_local, hash_message
+from kubeproof.conformance.explore.growing import GrowingArray
 from kubeproof.conformance.explore.interning import Interned
-from kubeproof.conformance.explore.plain import ANYBODY, UnderWay
+from kubeproof.conformance.explore.plain import ANY_SENDER, UnderWay
 from kubeproof.conformance.explore.system import Message, Model, Network
 
 Permutation = tuple[int, ...]
@@ -39,23 +39,23 @@ class Numbering:
         self.states: list[Hashable] = []
         self._messages = Interned[tuple[Message, int]]()
         self.messages: list[UnderWay] = []
-        self._permutations = renamings(model)
+        self._permutations = list_permutations(model)
         self._composed = [
             [self._permutations.index(compose(second, first)) for first in self._permutations] for second in self._permutations
         ]
         self.images = len(self._permutations)
-        self.destination = Growing()
-        self.synchronous = Growing()
-        self.link = Growing()
-        self.local_words = Growing(dtype=np.uint64, width=self.images)
-        self.message_words = Growing(dtype=np.uint64, width=self.images)
+        self.destination = GrowingArray()
+        self.synchronous = GrowingArray()
+        self.link = GrowingArray()
+        self.local_words = GrowingArray(dtype=np.uint64, width=self.images)
+        self.message_words = GrowingArray(dtype=np.uint64, width=self.images)
 
     @property
     def locals(self) -> list[tuple[int, Hashable]]:
         """Components with a local state, by number."""
         return self._locals.values
 
-    def local_id(self, component: int, state: Hashable) -> int:
+    def intern_local(self, component: int, state: Hashable) -> int:
         """Return the id of a component's local state."""
         number = self._locals.number((component, state))
         if number == len(self.states):
@@ -63,31 +63,33 @@ class Numbering:
             self.local_words.reserve(number)
         return number
 
-    def message_id(self, sender: int, message: Message) -> int:
+    def intern_message(self, sender: int, message: Message) -> int:
         """Return the id of a message that this component sends."""
         keeps_order = self._model.network is Network.FIFO and not message.synchronous
-        sender = sender if keeps_order else ANYBODY
+        sender = sender if keeps_order else ANY_SENDER
         known = self._messages.get((message, sender))
         if known is not None:
             return known
         return self._number_message(message, sender) if message.synchronous else self._add_messages(message, sender)
 
-    def name(self, local: int) -> None:
+    def assign_words(self, local: int) -> None:
         """Number the renamed images of a local state, and set the words of all of them."""
         if self.local_words.array[local, 0]:
             return
         component, state = self.locals[local]
-        images = [self.local_id(permutation[component], self._renamed(state, permutation)) for permutation in self._permutations]
-        self._set_words(self.local_words, images, local_word)
+        images = [
+            self.intern_local(permutation[component], self._rename(state, permutation)) for permutation in self._permutations
+        ]
+        self._set_words(self.local_words, images, hash_local)
 
     def _add_messages(self, message: Message, sender: int) -> int:
         images = []
         for permutation in self._permutations:
             to, body, synchronous = message
-            renamed = Message(permutation[to], self._renamed(body, permutation), synchronous)
-            renamed_sender = sender if sender == ANYBODY else permutation[sender]
+            renamed = Message(permutation[to], self._rename(body, permutation), synchronous)
+            renamed_sender = sender if sender == ANY_SENDER else permutation[sender]
             images.append(self._number_message(renamed, renamed_sender))
-        self._set_words(self.message_words, images, message_word)
+        self._set_words(self.message_words, images, hash_message)
         return images[0]
 
     def _number_message(self, message: Message, sender: int) -> int:
@@ -103,14 +105,14 @@ class Numbering:
         self.synchronous.append(int(message.synchronous))
         self.link.append((sender + 1) * len(self._model.component_names) + message.to)
 
-    def _renamed(self, value: Hashable, permutation: Permutation) -> Hashable:
+    def _rename(self, value: Hashable, permutation: Permutation) -> Hashable:
         if permutation is self._permutations[0]:
             return value
         assert self._model.symmetry is not None
         renamed: Hashable = self._model.symmetry.rename(value, permutation)
         return renamed
 
-    def _set_words(self, words: Growing, images: list[int], word_of: Any) -> None:
+    def _set_words(self, words: GrowingArray, images: list[int], word_of: Any) -> None:
         """Set the row of words of each image. `images` are in the order of the permutations."""
         words.reserve(max(images))
         own_words = [word_of(np.int64(image)) for image in images]
@@ -131,7 +133,7 @@ class Numbering:
         self._messages = Interned((message, sender) for message, sender in self.messages)
 
 
-def renamings(model: Model) -> list[Permutation]:
+def list_permutations(model: Model) -> list[Permutation]:
     """Return all permutations of the interchangeable blocks, the identity first. Each has the new number of every component."""
     groups = () if model.symmetry is None else model.symmetry.groups
     found = []

@@ -35,7 +35,7 @@ class File:
         self._others: set[str] = set()
 
     @contextmanager
-    def imported(self) -> Iterator[ModuleType]:
+    def import_temporarily(self) -> Iterator[ModuleType]:
         """Import the file with the module search path of `python FILE.py`, and unload its modules on exit."""
         self._others = {name for name in sys.modules if "." not in name}
         folder = str(self.path.parent)
@@ -47,17 +47,17 @@ class File:
             sys.path[:] = [folder, *search_path]
             module = self._run()
             sys.path[:] = [*search_path, folder]  # functions may import later, but kubeproof must not find a user's queue.py
-            saving.own_modules.update(self._modules())
+            saving.own_modules.update(self._find_loaded_modules())
             yield module
         except (InvalidInput, LimitReached):
             raise
         except (Exception, SystemExit) as error:
-            raise self.explained(error) from error
+            raise self.explain_error(error) from error
         finally:
             sys.path[:] = search_path
             sys.dont_write_bytecode = wrote_bytecode
             saving.own_modules.intersection_update(outer_modules)
-            for name in self._modules():
+            for name in self._find_loaded_modules():
                 del sys.modules[name]
 
     def _run(self) -> ModuleType:
@@ -70,56 +70,56 @@ class File:
         try:
             has_null = b"\0" in self.path.read_bytes()
         except OSError as error:
-            raise self.wrong(f"cannot be read: {error.strerror}") from None
+            raise self.make_error(f"cannot be read: {error.strerror}") from None
         if has_null:  # Python's own error names no file
-            raise self.wrong("expected Python, got a binary file", line=1)
+            raise self.make_error("expected Python, got a binary file", line=1)
         spec.loader.exec_module(module)
         return module
 
-    def _modules(self) -> dict[str, ModuleType]:
+    def _find_loaded_modules(self) -> dict[str, ModuleType]:
         """Return the modules from the file's folder, by name."""
         loaded = dict(sys.modules)
         new = [name for name in loaded if "." not in name and name not in self._others]
-        ours = {name for name in new if self._is_here(loaded[name])}
+        ours = {name for name in new if self._is_in_folder(loaded[name])}
         return {name: module for name, module in loaded.items() if name.partition(".")[0] in ours}
 
-    def _is_here(self, module: ModuleType) -> bool:
+    def _is_in_folder(self, module: ModuleType) -> bool:
         locations = [*getattr(module, "__path__", ()), getattr(module, "__file__", None)]
         return any(Path(location).parent == self.path.parent for location in locations if location)
 
-    def _files(self) -> set[Path]:
-        return {Path(module.__file__) for module in self._modules().values() if module.__file__}
+    def _find_loaded_files(self) -> set[Path]:
+        return {Path(module.__file__) for module in self._find_loaded_modules().values() if module.__file__}
 
-    def modules(self) -> list[Path]:
+    def list_source_files(self) -> list[Path]:
         """Return the files of the user's loaded modules, and their siblings, which a function may import later."""
-        return sorted({sibling for file in self._files() for sibling in file.parent.glob("*.py")})
+        return sorted({sibling for file in self._find_loaded_files() for sibling in file.parent.glob("*.py")})
 
-    def explained(self, error: BaseException, where: str = "") -> BaseException:
+    def explain_error(self, error: BaseException, where: str = "") -> BaseException:
         """Return InvalidInput with the user's line that raised this, or the error itself if it is not from the user's file."""
         if isinstance(error, SyntaxError) and error.filename and Path(error.filename).parent == self.path.parent:
-            return self.wrong(f"expected Python: {error.msg}", Path(error.filename), error.lineno)
-        files = self._files()
+            return self.make_error(f"expected Python: {error.msg}", Path(error.filename), error.lineno)
+        files = self._find_loaded_files()
         frames = traceback.extract_tb(error.__traceback__)
         for frame in reversed(frames):
             path = Path(frame.filename)
             if path in files or path.parent == self.path.parent:  # a module that cannot be imported is not loaded
-                what = ": ".join(filter(None, (where, type(error).__name__, shortened(error))))
-                return self.wrong(what, path, frame.lineno)
+                what = ": ".join(filter(None, (where, type(error).__name__, shorten_value(error))))
+                return self.make_error(what, path, frame.lineno)
         # The explorer raises these when a model breaks its contract, for example with a property that returns no bool.
         if isinstance(error, ValueError | AssertionError) and frames and ENGINE in Path(frames[-1].filename).parents:
-            return self.wrong(shortened(error))
+            return self.make_error(shorten_value(error))
         return error
 
-    def wrong(self, problem: str, path: Path | None = None, line: int | None = None) -> InvalidInput:
+    def make_error(self, problem: str, path: Path | None = None, line: int | None = None) -> InvalidInput:
         """Make an InvalidInput with the file as the user has named it."""
-        return InvalidInput(self.show(path or self.path), line, problem)
+        return InvalidInput(self.format_path(path or self.path), line, problem)
 
-    def show(self, path: Path) -> str:
+    def format_path(self, path: Path) -> str:
         """Return the name of a file in this file's folder, as the user would write it."""
         return str(self._given if path == self.path else self._given.parent / path.relative_to(self.path.parent))
 
 
-def shortened(value: object) -> str:
+def shorten_value(value: object) -> str:
     """Format a value in one line, for a message."""
     text = " ".join(str(value).split())
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."

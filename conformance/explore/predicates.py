@@ -18,7 +18,7 @@ from kubeproof.conformance.explore.system import Local, Property
 _BOOLS = {bool, np.bool_}
 
 
-def results(id_: str, function: Callable[..., bool], arguments: Iterable[Sequence[Local]]) -> list[bool]:
+def evaluate_predicate(id_: str, function: Callable[..., bool], arguments: Iterable[Sequence[Local]]) -> list[bool]:
     """Call a function of the property `id_` with each of the arguments. Raises ValueError if it returns no bool."""
     try:
         found = [function(*states) for states in arguments]
@@ -31,19 +31,19 @@ def results(id_: str, function: Callable[..., bool], arguments: Iterable[Sequenc
     return found
 
 
-def size_of(wanted: Property, components: int) -> int:
+def get_arity(wanted: Property, components: int) -> int:
     """Return the number of local states that a property is called with, in a model with this many components."""
     return components if wanted.components is None else wanted.components
 
 
 def has_result(wanted: Property, result: bool, combinations: Sequence[Sequence[Local]]) -> list[bool]:
     """Return for each combination of local states whether the property has this result in any order of its arguments."""
-    found = results(wanted.id, wanted.holds, combinations)
+    found = evaluate_predicate(wanted.id, wanted.holds, combinations)
     if not result:
         found = [not outcome for outcome in found]
     if wanted.components is not None and not wanted.ascending:
         for order in [*permutations(range(wanted.components))][1:]:
-            others = results(wanted.id, wanted.holds, [[states[at] for at in order] for states in combinations])
+            others = evaluate_predicate(wanted.id, wanted.holds, [[states[at] for at in order] for states in combinations])
             found = [one or other == result for one, other in zip(found, others, strict=True)]
     return found
 

@@ -35,7 +35,7 @@ def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploratio
         now = time.monotonic()
         if now - last >= EVERY_S:
             last = now
-            rewrite_line(stream, line(exploration.statistics, now - started))
+            rewrite_line(stream, format_progress(exploration.statistics, now - started))
 
     try:
         yield show
@@ -43,14 +43,14 @@ def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploratio
         rewrite_line(stream, "")
 
 
-def line(statistics: Statistics, seconds: float) -> str:
+def format_progress(statistics: Statistics, seconds: float) -> str:
     """Describe the progress of a search after this many seconds."""
     rate = statistics.distinct / seconds
     summary = f"{statistics.distinct:,} states, {rate:,.0f}/s, depth {statistics.depth}, {resident_mb():,.0f} MB"
-    return summary + _outlook(statistics.levels, rate)
+    return summary + _format_estimate(statistics.levels, rate)
 
 
-def _outlook(levels: Sequence[int], rate: float) -> str:
+def _format_estimate(levels: Sequence[int], rate: float) -> str:
     """Estimate the remaining states as a geometric series, once the last levels have shrunk."""
     if len(levels) < 3 or not levels[-3] > levels[-2] > levels[-1] > 0:
         return ", levels still grow"

@@ -1,8 +1,8 @@
 """The on-disk format of checkpoints (checkpoint.py) and of cached local steps (known_steps.py).
 
 A folder has one `.npy` file for each array, and one pickle with all other values. It is written under a temporary name and then
-renamed, so it is complete even if the process is killed. `key_of` computes the digest that tells whether saved data still
-matches the code.
+renamed, so it is complete even if the process is killed. `compute_cache_key` computes the digest that tells whether saved
+data still matches the code.
 
 The pickled values are immutable objects of kubeproof or of the user's model. A restricted unpickler creates no others: a file
 can name such classes, but cannot contain code.
@@ -24,7 +24,7 @@ from uuid import uuid4
 import numpy as np
 
 import kubeproof
-from kubeproof.conformance.explore.dependencies import ENGINE, PACKAGE, files_of, is_installed
+from kubeproof.conformance.explore.dependencies import ENGINE, PACKAGE, find_dependencies, is_installed
 from kubeproof.conformance.run.verdict import InvalidInput
 
 FORMAT = (ENGINE / "local_steps.py", *(ENGINE / "compiled").glob("*.py"))
@@ -42,7 +42,7 @@ class Saved(NamedTuple):
     values: Mapping[str, Any]
 
 
-def key_of(code: Iterable[Path], *parts: object) -> str:
+def compute_cache_key(code: Iterable[Path], *parts: object) -> str:
     """Return a digest of the arguments and of all that this code may run, since another version may have other local steps.
 
     A user's `code` has just been imported. Any other file that has changed since its import may differ from the code that runs,
@@ -51,17 +51,17 @@ def key_of(code: Iterable[Path], *parts: object) -> str:
     digest = sha256(repr(parts).encode())
     code = [*code]
     imported_now = {path for path in code if not path.is_relative_to(PACKAGE)}
-    for path in files_of([*code, *FORMAT]):
+    for path in find_dependencies([*code, *FORMAT]):
         if path not in imported_now and path.stat().st_mtime > kubeproof.IMPORTED_AT:
             digest.update(uuid4().bytes)
         name = path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path.name
-        content = _stamp(path) if is_installed(path) else path.read_bytes()
+        content = _read_size_and_mtime(path) if is_installed(path) else path.read_bytes()
         digest.update(f"{name}\0{len(content)}\0".encode())
         digest.update(content)
     return digest.hexdigest()
 
 
-def _stamp(path: Path) -> bytes:
+def _read_size_and_mtime(path: Path) -> bytes:
     status = path.stat()
     return f"{status.st_size} {status.st_mtime_ns}".encode()
 
@@ -96,7 +96,7 @@ def recover(folder: Path) -> None:
 def read(folder: Path) -> Saved:
     """Read a folder. Raises InvalidInput if it has other contents than `write` produces."""
     try:
-        names, values = _Reader(io.BytesIO((folder / VALUES).read_bytes())).load()
+        names, values = _RestrictedUnpickler(io.BytesIO((folder / VALUES).read_bytes())).load()
         arrays = {name: np.load(folder / f"{name}.npy", mmap_mode="r", allow_pickle=False) for name in names}
         return Saved(arrays, dict(values))
     except Exception as error:  # a file that was not written by `write` may raise anything
@@ -104,7 +104,7 @@ def read(folder: Path) -> Saved:
         raise InvalidInput(str(folder), None, f"expected what an exploration has saved, got {problem}; delete it") from error
 
 
-class _Reader(pickle.Unpickler):
+class _RestrictedUnpickler(pickle.Unpickler):
     """Creates objects only of the program's classes and of a few harmless ones."""
 
     def find_class(self, module: str, name: str) -> Any:

@@ -35,13 +35,13 @@ GROWTH_SHORT = 1.25
 SHORT_FROM = 5 << 25
 """The number of slots (1.25 GiB) from which on fingerprints are shortened. That needs at least LINES_MIN lines."""
 LINES_MIN = -(-(1 << 32) // 255)
-REST = 1.55
+OVERFLOW_SLOTS_PER_LINE = 1.55
 """The slots reserved for fingerprints whose line is full. A table at full capacity needs 1.37 per line on average."""
-COPIED_AT_ONCE = 1 << 20
+WORDS_PER_COPY = 1 << 20
 HUGE_PAGE = 1 << 21
 
 
-def grown(slots: int) -> int:
+def choose_next_size(slots: int) -> int:
     """Return the next size of a table. Large steps save time for copying, and small ones save memory."""
     if slots < LARGE:
         return int(slots * GROWTH)
@@ -50,7 +50,7 @@ def grown(slots: int) -> int:
     return int(slots * GROWTH_SHORT)
 
 
-class Seen:
+class VisitedStates:
     """`table` holds the fingerprints; if states are `numbered`, `numbers` has the number of each.
 
     A table with shortened fingerprints takes 6.4 bytes a state when it is full, and 8 when it has just grown.
@@ -61,15 +61,15 @@ class Seen:
         self._is_numbered = numbered
         slots = SLOTS_MIN
         while slots * LOAD_MAX <= states:
-            slots = grown(slots)
-        self._make(slots)
+            slots = choose_next_size(slots)
+        self._allocate(slots)
 
-    def _make(self, slots: int) -> None:
+    def _allocate(self, slots: int) -> None:
         """Allocate an empty table that takes the memory of this many slots."""
         lines = 0
         if slots >= SHORT_FROM and not self._is_numbered:
-            lines = max(int(slots / (LINE + REST)), LINES_MIN)
-            slots = int(lines * REST)
+            lines = max(int(slots / (LINE + OVERFLOW_SLOTS_PER_LINE)), LINES_MIN)
+            slots = int(lines * OVERFLOW_SLOTS_PER_LINE)
         self._memory = _Memory(slots + OVERHANG), _Memory(lines * LINE)
         self.table = Fingerprints(*(memory.words for memory in self._memory))
         self.numbers: Ints = np.empty(slots + OVERHANG if self._is_numbered else 0, np.int32)
@@ -83,26 +83,26 @@ class Seen:
         self.numbers = np.array(numbers)
 
     @property
-    def room(self) -> int:
+    def capacity(self) -> int:
         """The number of states that fit into the table."""
         if len(self.table.lines):
             return len(self.table.lines) // LINE * SHORT_LINE
         slots = len(self.table.words) - OVERHANG
         return int(slots * (LOAD_MAX if slots < LARGE else LOAD_MAX_LARGE))
 
-    def make_room(self, states: int, map_in_threads: Callable[..., Iterable[Any]] = map) -> None:
+    def reserve(self, states: int, map_in_threads: Callable[..., Iterable[Any]] = map) -> None:
         """Grow until this many states fit.
 
         `map_in_threads` works like `map`, and may use several threads if states have no numbers.
         """
-        while states > self.room:
+        while states > self.capacity:
             slots = sum(map(len, self.table)) - OVERHANG
-            self._grow(grown(slots), map_in_threads)
+            self._grow(choose_next_size(slots), map_in_threads)
 
     def _grow(self, slots: int, map_in_threads: Callable[..., Iterable[Any]]) -> None:
         (words, lines) = self._memory
         numbers = self.numbers
-        self._make(slots)
+        self._allocate(slots)
 
         def move_lines(start: int, piece: Words) -> None:
             copy_lines(piece, start // LINE, len(lines.words) // LINE, self.table)
@@ -132,13 +132,13 @@ class _Memory:
     @property
     def starts(self) -> Sequence[int]:
         """The indices of the first words of all pieces."""
-        return range(0, len(self.words), COPIED_AT_ONCE)
+        return range(0, len(self.words), WORDS_PER_COPY)
 
     def release(self, copy: Callable[[int, Words], object], start: int) -> None:
         """Copy a piece, given with the index of its first word, and release its memory."""
-        copy(start, self.words[start : start + COPIED_AT_ONCE])
-        if start + COPIED_AT_ONCE < len(self.words):
-            self._advise("MADV_DONTNEED", start * 8, COPIED_AT_ONCE * 8)
+        copy(start, self.words[start : start + WORDS_PER_COPY])
+        if start + WORDS_PER_COPY < len(self.words):
+            self._advise("MADV_DONTNEED", start * 8, WORDS_PER_COPY * 8)
 
     def _advise(self, advice: str, start: int, length: int) -> None:
         """Advise the kernel. Some advice is unsupported, for example by kernels built without huge pages."""

@@ -19,7 +19,7 @@ from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.liveness import Lasso
 from kubeproof.conformance.explore.plain import GlobalState, Move
-from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Step, System, Transition, budgets_of
+from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Step, System, Transition, list_budget_names
 from kubeproof.conformance.run.limits import Limits
 
 
@@ -92,7 +92,7 @@ class StateGraph(FairGraph):
         self._state_numbers: dict[Hashable, int] = {}
         self._step_numbers: dict[tuple[int, int, int], int] = {}
         self._classes: dict[Hashable, int] = {}
-        self._add(plain.first_state(model))
+        self._add(plain.make_initial_state(model))
         for _, state in way or ():
             self._add(state)
         for source, state in enumerate(self.states):
@@ -116,35 +116,35 @@ class StateGraph(FairGraph):
     def make_lasso(self, run: FairRun, runs: Runs) -> Lasso:
         entry = [self.moves[edge] for edge in self.choose_edges(run.entry, runs)]
         loop = [self.moves[edge] for edge in self.choose_edges(run.loop, runs)]
-        prefix = self._find_way_to(run.entry[0]) + entry
+        prefix = self._find_path_to(run.entry[0]) + entry
         return Lasso(self._list_actions(prefix), self._list_actions(loop))
 
     def _list_actions(self, edges: Iterable[Edge]) -> Way:
         return [(edge.action, self.states[edge.target]) for edge in edges if edge.action]
 
-    def _key(self, state: GlobalState) -> Hashable:
+    def _make_key(self, state: GlobalState) -> Hashable:
         messages = GlobalState((), state.messages, ()) if state.messages else None
         return *map(self._system.number, state.locals), messages, state.budgets
 
     def _add(self, state: GlobalState) -> int:
-        number = self._state_numbers.setdefault(self._key(state), len(self.states))
+        number = self._state_numbers.setdefault(self._make_key(state), len(self.states))
         if number == len(self.states):
             self.states.append(state)
         return number
 
     def _expand(self, source: int, state: GlobalState, *, may_grow: bool) -> Iterator[Edge]:
-        for move in plain.moves(self._model, state):
+        for move in plain.generate_moves(self._model, state):
             reached = plain.attempt(self._model, state, move)
             if reached is None:
                 continue
-            is_fault = any(budget != self._model.time_budget for budget in budgets_of(move.costs))
+            is_fault = any(budget != self._model.time_budget for budget in list_budget_names(move.costs))
             if isinstance(reached, str):
                 # A system that keeps its own budgets reports one that is used up as a bound.
                 is_fault |= reached in self._model.budgets and reached != self._model.time_budget
                 yield Edge(source, OUTSIDE, self._classify(state, move), is_fault, dropped=reached)
                 continue
             action, after = reached
-            target = self._add(after) if may_grow else self._state_numbers.get(self._key(after), OUTSIDE)
+            target = self._add(after) if may_grow else self._state_numbers.get(self._make_key(after), OUTSIDE)
             yield Edge(source, target, self._classify(state, move), is_fault, action, (*self._number_steps(state, action),))
 
     def _classify(self, state: GlobalState, move: Move) -> int:
@@ -162,7 +162,7 @@ class StateGraph(FairGraph):
             yield self._step_numbers[key]
             locals_[component] = step.state
 
-    def _find_way_to(self, state: int) -> list[Edge]:
+    def _find_path_to(self, state: int) -> list[Edge]:
         """Return a shortest path. Edges are in the order of their sources, so the first one to a state has found it."""
         first_edges = {edge.target: edge for edge in reversed(self.moves)}
         path: list[Edge] = []

@@ -45,7 +45,7 @@ Costs = str | tuple[str, ...] | None
 """The budgets from which an event takes one each."""
 
 
-def budgets_of(costs: Costs) -> tuple[str, ...]:
+def list_budget_names(costs: Costs) -> tuple[str, ...]:
     """Return the names of the budgets that an event takes from."""
     if isinstance(costs, str):
         return (costs,)

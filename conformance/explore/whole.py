@@ -16,13 +16,13 @@ from typing import Any, Protocol, cast
 import numpy as np
 
 from kubeproof.conformance.explore.explorer import Statistics
-from kubeproof.conformance.explore.graph import Way, replayed
+from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.liveness import Lasso, NotReached
-from kubeproof.conformance.explore.plain import GlobalState, first_state
-from kubeproof.conformance.explore.predicates import results
-from kubeproof.conformance.explore.system import Costs, Local, Model, Property, Recoverable, Transition, budgets_of
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
+from kubeproof.conformance.explore.predicates import evaluate_predicate
+from kubeproof.conformance.explore.system import Costs, Local, Model, Property, Recoverable, Transition, list_budget_names
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.limits import Limits
 
 CHECK_EVERY = 256
@@ -84,25 +84,25 @@ class WholeExploration:
         self._states = [first]
         self._numbers = {first: 0}
         self._parents = array("i", [0])
-        with without_collector():
+        with pause_collector():
             while self._expanded < len(self._states):
-                self._begin_level()
+                self._check_level()
                 self._expand_level()
             for wanted in self.model.recoverable:
                 self._limits.check()
-                self._recover(wanted)
+                self._check_recoverable(wanted)
 
-    def way_to(self, number: int) -> Way:
+    def find_path_to(self, number: int) -> Way:
         """Return a shortest path to the state with this number, replayed by the system."""
         chain = [number]
         while chain[-1]:
             chain.append(self._parents[chain[-1]])
-        budgets = first_state(self.model).budgets
-        return replayed(self.model, (GlobalState((self._states[state],), (), budgets) for state in reversed(chain)))
+        budgets = make_initial_state(self.model).budgets
+        return replay_states(self.model, (GlobalState((self._states[state],), (), budgets) for state in reversed(chain)))
 
-    def way_to_witness(self, id_: str) -> Way:
+    def find_path_to_witness(self, id_: str) -> Way:
         """Return a shortest path to a state in which a situation was `witnessed`."""
-        return self.way_to(self._witnesses[id_])
+        return self.find_path_to(self._witnesses[id_])
 
     def coverage(self) -> tuple[Counter[str], Counter[str]]:
         """Return the number of times that each kind of event was taken, and no labels, as moves have none."""
@@ -123,7 +123,7 @@ class WholeExploration:
         """Return 0, since whole states are compared."""
         return 0.0
 
-    def _begin_level(self) -> None:
+    def _check_level(self) -> None:
         """Count the states that the last level has found, and check them."""
         statistics = self.statistics
         model = self.model
@@ -132,21 +132,21 @@ class WholeExploration:
         statistics.distinct = len(self._states)
         statistics.depth = len(statistics.levels) - 1
 
-        def first(wanted: Property, result: bool) -> int | None:
-            values = results(wanted.id, wanted.holds, level)
+        def find_first_state(wanted: Property, result: bool) -> int | None:
+            values = evaluate_predicate(wanted.id, wanted.holds, level)
             return self._expanded + values.index(result) if result in values else None
 
         for situation in (*model.sometimes, *model.observable):
             if situation.id in self.witnessed:
                 continue
             # The function of an `observable` returns False where the situation occurs, and that of a `sometimes` True.
-            number = first(situation, situation not in model.observable)
+            number = find_first_state(situation, situation not in model.observable)
             if number is not None:
                 self.witnessed[situation.id] = statistics.depth
                 self._witnesses[situation.id] = number
         violations = []
         for index, invariant in enumerate(model.always):
-            if (number := first(invariant, False)) is not None:
+            if (number := find_first_state(invariant, False)) is not None:
                 violations.append((number, index))
         if violations:
             number, index = min(violations)
@@ -163,7 +163,7 @@ class WholeExploration:
         parents = self._parents
         for source in range(self._expanded, len(states)):
             if not source % CHECK_EVERY:
-                self._count()
+                self._update_statistics()
                 self._limits.check()
             moves = system.moves(states[source])
             for move in moves:
@@ -179,23 +179,23 @@ class WholeExploration:
             if not moves:
                 statistics.ends += 1
             self._expanded = source + 1
-        self._count()
+        self._update_statistics()
 
-    def _count(self) -> None:
+    def _update_statistics(self) -> None:
         statistics = self.statistics
         statistics.distinct = len(self._states)
         statistics.outside = sum(statistics.dropped.values())
         statistics.generated = sum(map(len, self._edges.values()))
 
-    def _recover(self, wanted: Recoverable) -> None:
+    def _check_recoverable(self, wanted: Recoverable) -> None:
         """Raise NotReached if there is a state from which the goal is unreachable."""
-        allowed = [edges for (_, costs), edges in self._edges.items() if {*wanted.without}.isdisjoint(budgets_of(costs))]
+        allowed = [edges for (_, costs), edges in self._edges.items() if {*wanted.without}.isdisjoint(list_budget_names(costs))]
         pairs = np.concatenate([np.empty(0, np.int64), *map(np.asarray, allowed)])
         source = (pairs >> 32).astype(np.intc)
         target = pairs.astype(np.intc)
         states = [(state,) for state in self._states]
-        reaches = np.array(results(wanted.id, wanted.goal, states))
-        is_due = np.array(results(wanted.id, wanted.when, states))
+        reaches = np.array(evaluate_predicate(wanted.id, wanted.goal, states))
+        is_due = np.array(evaluate_predicate(wanted.id, wanted.when, states))
         # This is a backward search from the goal. An edge is discarded once its source is known to reach the goal.
         while (is_next := reaches[target] & ~reaches[source]).any():
             reaches[source[is_next]] = True
@@ -203,5 +203,5 @@ class WholeExploration:
             source = source[is_open]
             target = target[is_open]
         if (stuck := is_due & ~reaches).any():
-            raise NotReached(wanted, Lasso(self.way_to(int(np.argmax(stuck))), []))
+            raise NotReached(wanted, Lasso(self.find_path_to(int(np.argmax(stuck))), []))
         self.applies[wanted.id] = bool(is_due.any())

@@ -12,10 +12,10 @@ from collections.abc import Hashable, Iterable, Mapping
 from heapq import heappop, heappush
 from typing import Any, ClassVar
 
-from kubeproof.conformance.histories.history import NEVER, UNKNOWN, Event, History, events_of
+from kubeproof.conformance.histories.history import NEVER, UNKNOWN, Event, History, list_events
 from kubeproof.conformance.histories.model import REJECTED, Prune, Register, State
 
-UNSEEN = "\0"
+UNOBSERVED = "\0"
 """Stands for all texts that no later get returns, which need not be distinguished."""
 
 
@@ -43,7 +43,7 @@ class AppendLog(Register):
 
     def look_ahead(self, history: History) -> Prune | None:
         """Prune by later gets: from the put with which a get's response starts, the text must be a prefix of that response."""
-        events = events_of(history)
+        events = list_events(history)
         position = {event: at for at, event in enumerate(events)}
         puts = {operation.request[2]: index for index, operation in enumerate(history) if operation.request[0] == "put"}
         lengths = sorted({*map(len, puts)})
@@ -76,6 +76,6 @@ class AppendLog(Register):
             for put_return, base, response in observers:
                 if (position > put_return or text.startswith(base)) and not response.startswith(text):
                     return REJECTED
-            return text if observers else UNSEEN
+            return text if observers else UNOBSERVED
 
         return prune

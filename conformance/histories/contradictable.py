@@ -22,7 +22,7 @@ _FOREIGN = object()
 def is_contradictable(model: Model, orders: Iterable[History]) -> bool:
     """Return whether the model rejects a completed operation of these orders with another response, or at another position."""
     for order in orders:
-        states = [*islice(_states_before(model, order), MOST_STATES)]
+        states = [*islice(_generate_states(model, order), MOST_STATES)]
         for operation in order:
             if operation.end == NEVER:
                 continue
@@ -32,7 +32,7 @@ def is_contradictable(model: Model, orders: Iterable[History]) -> bool:
     return False
 
 
-def _states_before(model: Model, order: History) -> Iterator[State]:
+def _generate_states(model: Model, order: History) -> Iterator[State]:
     """Yield the state before each operation."""
     state = model.initial
     for operation in order:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypeVar
 
 from kubeproof.conformance.histories.frontier import Found, OutOfSteps, search
-from kubeproof.conformance.histories.history import NEVER, History, Operation, without_answers
+from kubeproof.conformance.histories.history import NEVER, History, Operation, erase_responses
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.limits import LimitReached, Limits
 
@@ -39,19 +39,19 @@ class Explanation(NamedTuple):
     prefix: list[Operation]
     """A legal order of the operations before `stuck` returned."""
 
-    def reason(self, model: Model) -> str:
+    def format_reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
-        text = f"{described(model, self.stuck)} cannot be linearized"
+        text = f"{describe_operation(model, self.stuck)} cannot be linearized"
         others = len(self.core) - 1
         if self.conflict is not None:
-            text += f": it conflicts with {described(model, self.conflict)}"
+            text += f": it conflicts with {describe_operation(model, self.conflict)}"
             others -= 1
         if others > 0:
             text += f" and {others} other {'operation' if others == 1 else 'operations'}"
         return text
 
 
-def described(model: Model, operation: Operation) -> str:
+def describe_operation(model: Model, operation: Operation) -> str:
     """Describe an operation for people."""
     return f"{model.describe(operation.request, operation.answer)} by process {operation.process}"
 
@@ -61,21 +61,21 @@ def explain(model: Model, history: History, found: Found, limits: Limits) -> Exp
     assert found.stuck is not None
     end = history[found.stuck].end
     prefix = [history[index] for index in found.order]
-    if model.look_ahead(history) is not None or _is_legal(model, _until(history, end), limits):
+    if model.look_ahead(history) is not None or _is_legal(model, _truncate(history, end), limits):
         # The search may have used later responses, so the return at which it got stuck need not be the first illegal one.
-        end, prefix = _longest_prefix(model, history, prefix, limits)
+        end, prefix = _find_longest_legal_prefix(model, history, prefix, limits)
     stuck = next(operation for operation in history if operation.end == end)
-    core = _core(model, _until(history, end), limits)
+    core = _find_core(model, _truncate(history, end), limits)
     others = [operation for operation in core if operation != stuck]
     before = [operation for operation in others if operation.end < stuck.call]
     conflict = max(before or others, key=lambda operation: operation.end, default=None)
     return Explanation(stuck, core, conflict, prefix)
 
 
-def _until(history: History, end: float) -> list[Operation]:
+def _truncate(history: History, end: float) -> list[Operation]:
     """Return the history as it was known at a time."""
     called = [operation for operation in history if operation.call <= end]
-    return without_answers(called, [index for index, operation in enumerate(called) if operation.end > end])
+    return erase_responses(called, [index for index, operation in enumerate(called) if operation.end > end])
 
 
 def _is_legal(model: Model, history: History, limits: Limits) -> bool:
@@ -86,14 +86,16 @@ def _is_legal(model: Model, history: History, limits: Limits) -> bool:
         return False
 
 
-def _longest_prefix(model: Model, history: History, prefix: list[Operation], limits: Limits) -> tuple[float, list[Operation]]:
+def _find_longest_legal_prefix(
+    model: Model, history: History, prefix: list[Operation], limits: Limits
+) -> tuple[float, list[Operation]]:
     """Return the first return after which no order is legal, and a legal order of what was before it."""
     ends = sorted(operation.end for operation in history if operation.end != NEVER)
     legal = -1
     illegal = len(ends) - 1
     while illegal - legal > 1:
         middle = (legal + illegal) // 2
-        known = _until(history, ends[middle])
+        known = _truncate(history, ends[middle])
         try:
             found = search(model, known, limits, STEPS)
         except (OutOfSteps, LimitReached):
@@ -106,7 +108,7 @@ def _longest_prefix(model: Model, history: History, prefix: list[Operation], lim
     return ends[illegal], prefix
 
 
-def _core(model: Model, history: History, limits: Limits) -> list[Operation]:
+def _find_core(model: Model, history: History, limits: Limits) -> list[Operation]:
     """Return the operations that exclude each other; none if it would take too long to find them."""
     attempts = MOST_OPERATIONS // len(history)
     if attempts < LEAST_ATTEMPTS:
@@ -120,13 +122,13 @@ def _core(model: Model, history: History, limits: Limits) -> list[Operation]:
         if failures == MOST_FAILURES:
             return False
         try:
-            return search(model, without_answers(history, {*completed}.difference(kept)), limits, STEPS).stuck is not None
+            return search(model, erase_responses(history, {*completed}.difference(kept)), limits, STEPS).stuck is not None
         except OutOfSteps:
             failures += 1
             return False
 
     try:
-        needed = fewest(completed, is_illegal, attempts)
+        needed = minimize_conflict(completed, is_illegal, attempts)
     except LimitReached:
         return []
     return [history[index] for index in needed]
@@ -135,7 +137,7 @@ def _core(model: Model, history: History, limits: Limits) -> list[Operation]:
 Item = TypeVar("Item")
 
 
-def fewest(items: Sequence[Item], is_illegal: Callable[[list[Item]], bool], attempts: int) -> list[Item]:
+def minimize_conflict(items: Sequence[Item], is_illegal: Callable[[list[Item]], bool], attempts: int) -> list[Item]:
     """Return a minimal illegal subset of illegal items, or none if that takes too many attempts.
 
     Its items are found from the end on, each by bisection: the last one that is needed besides those found before.

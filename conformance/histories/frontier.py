@@ -18,7 +18,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.histories.history import NEVER, History, events_of
+from kubeproof.conformance.histories.history import NEVER, History, list_events
 from kubeproof.conformance.histories.model import REJECTED, Model, State
 from kubeproof.conformance.run.limits import Limits
 
@@ -79,7 +79,7 @@ class _Search:
         self._front: Front = {(model.initial, 0): {0: None}}
 
     def run(self) -> Found:
-        for position, (index, is_return) in enumerate(events_of(self._history)):
+        for position, (index, is_return) in enumerate(list_events(self._history)):
             self._position = position
             if not is_return:
                 self._call(index)
@@ -87,30 +87,30 @@ class _Search:
                 before = self._front
                 self._return(index)
                 if not self._front:
-                    return Found(_order(before), index)
-        return Found(_order(self._front))
+                    return Found(_extract_order(before), index)
+        return Found(_extract_order(self._front))
 
     def _call(self, index: int) -> None:
         operation = self._history[index]
         is_read = self._model.is_read(operation.request, operation.answer)
         if operation.end == NEVER:
             if not is_read:
-                bit = self._new_bit()
+                bit = self._allocate_bit()
                 self._unknown_bits |= bit
                 self._unknown[operation.request].append((bit, index))
             return
-        bit = self._free.pop() if self._free else self._new_bit()
+        bit = self._free.pop() if self._free else self._allocate_bit()
         if not is_read:
             self._writes[index] = bit
             return
         self._reads[index] = bit
         self._accepted.clear()
         self._front = {
-            (state, placed): dict(self._absorbed(state, lacking | bit, path) for lacking, path in paths.items())
+            (state, placed): dict(self._place_reads(state, lacking | bit, path) for lacking, path in paths.items())
             for (state, placed), paths in self._front.items()
         }
 
-    def _new_bit(self) -> int:
+    def _allocate_bit(self) -> int:
         self._bits += 1
         return 1 << (self._bits - 1)
 
@@ -153,13 +153,13 @@ class _Search:
         """Take the configurations after one more write, and after all reads that its state accepts."""
         for index, bit in self._writes.items():
             if not placed & bit and (after := self._step(state, index)) is not REJECTED:
-                self._take(after, placed | bit, *self._absorbed(after, lacking, (path, index)), take)
+                self._take(after, placed | bit, *self._place_reads(after, lacking, (path, index)), take)
         for equal in self._unknown.values():
             for bit, index in equal:
                 if not lacking & bit:
                     after = self._step(state, index)
                     if after is not REJECTED and after != state:
-                        self._take(after, placed, *self._absorbed(after, lacking | bit, (path, index)), take)
+                        self._take(after, placed, *self._place_reads(after, lacking | bit, (path, index)), take)
                     break  # the others would do the same
 
     def _take(self, state: State, placed: int, lacking: int, path: Path, take: Take) -> None:
@@ -180,7 +180,7 @@ class _Search:
         operation = self._history[index]
         return self._model.step(state, operation.request, operation.answer)
 
-    def _absorbed(self, state: State, lacking: int, path: Path) -> tuple[int, Path]:
+    def _place_reads(self, state: State, lacking: int, path: Path) -> tuple[int, Path]:
         """Place all pending reads that the state accepts."""
         accepted = self._accepted.get(state)
         if accepted is None:
@@ -212,7 +212,7 @@ def _keep(front: Front, state: State, placed: int, lacking: int, path: Path) -> 
     return True
 
 
-def _order(front: Front) -> list[int]:
+def _extract_order(front: Front) -> list[int]:
     """Return the order that led to one of the configurations."""
     path = next(iter(next(iter(front.values())).values()))
     order = []

@@ -48,7 +48,7 @@ class Event(NamedTuple):
     is_return: bool
 
 
-def events_of(history: History) -> list[Event]:
+def list_events(history: History) -> list[Event]:
     """Return all calls and returns in order."""
     events = [(operation.call, False, index) for index, operation in enumerate(history)]
     events += [(operation.end, True, index) for index, operation in enumerate(history) if operation.end != NEVER]
@@ -56,7 +56,7 @@ def events_of(history: History) -> list[Event]:
     return [Event(index, is_return) for _, is_return, index in sorted(events)]
 
 
-def partitioned(history: History, key: Callable[[Any], Hashable]) -> list[list[Operation]]:
+def partition_history(history: History, key: Callable[[Any], Hashable]) -> list[list[Operation]]:
     """Return a part for each key of the requests. Linearizability is local (Herlihy and Wing), so each is checked alone."""
     parts: defaultdict[Hashable, list[Operation]] = defaultdict(list)
     for operation in history:
@@ -64,7 +64,7 @@ def partitioned(history: History, key: Callable[[Any], Hashable]) -> list[list[O
     return [*parts.values()]
 
 
-def without_answers(history: History, indices: Iterable[int]) -> list[Operation]:
+def erase_responses(history: History, indices: Iterable[int]) -> list[Operation]:
     """Return the history in which these operations have no outcome: each may have happened or not."""
     weakened = set(indices)
     return [

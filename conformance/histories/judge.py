@@ -12,15 +12,15 @@ from typing import NamedTuple
 
 from kubeproof.conformance.histories.explain import Explanation, explain
 from kubeproof.conformance.histories.frontier import Found, OutOfSteps, search
-from kubeproof.conformance.histories.history import History, Operation, partitioned
+from kubeproof.conformance.histories.history import History, Operation, partition_history
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.histories.witness import is_witness
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
 
 FIRST_STEPS = 10_000
-MORE_STEPS = 8
-MOST_STEPS = FIRST_STEPS * MORE_STEPS**4
+STEPS_GROWTH = 8
+MOST_STEPS = FIRST_STEPS * STEPS_GROWTH**4
 """The limit for one part. A search that needs more steps hardly ever finishes."""
 
 
@@ -38,7 +38,7 @@ class Linearizability(NamedTuple):
 
 def judge(model: Model, history: History, limits: Limits) -> Linearizability:
     """Check a history against a model."""
-    parts = partitioned(history, model.partition)
+    parts = partition_history(history, model.partition)
     orders: list[list[Operation]] = []
     steps = FIRST_STEPS
     limit = ""
@@ -55,15 +55,15 @@ def judge(model: Model, history: History, limits: Limits) -> Linearizability:
             else:
                 if found.stuck is not None:
                     return Linearizability(Verdict.VIOLATED, [], explain(model, part, found, limits))
-                orders.append(_confirmed(model, part, found))
+                orders.append(_confirm_order(model, part, found))
         parts = waiting
-        steps = steps * MORE_STEPS
+        steps = steps * STEPS_GROWTH
         if parts and steps > MOST_STEPS:
             limit = f"limit of {MOST_STEPS:,} steps for one search reached"
     return Linearizability(Verdict.UNKNOWN if limit else Verdict.HOLDS, orders, limit=limit)
 
 
-def _confirmed(model: Model, part: History, found: Found) -> list[Operation]:
+def _confirm_order(model: Model, part: History, found: Found) -> list[Operation]:
     # The replay shares none of the search's reductions, so a bug in them cannot produce a false `holds`.
     if not is_witness(model, part, found.order):
         raise AssertionError("the search has found an order that its replay rejects")

@@ -7,43 +7,43 @@ A violation gets the conflicting operations with their lines in the file. A hist
 from __future__ import annotations
 
 from kubeproof.conformance.histories.contradictable import is_contradictable
-from kubeproof.conformance.histories.explain import Explanation, described
+from kubeproof.conformance.histories.explain import Explanation, describe_operation
 from kubeproof.conformance.histories.history import NEVER, History, Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import Judged, Violation
+from kubeproof.conformance.run.format import TraceVerdicts, Violation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict, shortened
 
 LINEARIZABLE = "linearizable"
 
 
-def judged(path: str, model: Model, history: History, limits: Limits) -> Judged:
+def check_history_file(path: str, model: Model, history: History, limits: Limits) -> TraceVerdicts:
     """Check the history that was read from `path`."""
     verdict, orders, explanation, limit = judge(model, history, limits)
     if verdict is Verdict.HOLDS and not is_contradictable(model, orders):
         is_completed = any(operation.end != NEVER for operation in history)
         lacking = "no response that could be wrong, such as that of a read" if is_completed else "no successful operation"
-        return Judged(len(history), {}, not_judged={LINEARIZABLE: lacking})
+        return TraceVerdicts(len(history), {}, not_judged={LINEARIZABLE: lacking})
     if explanation is None:
-        return Judged(len(history), {LINEARIZABLE: verdict}, remark=limit)
-    reason = f"line {explanation.stuck.line}: {shortened(explanation.reason(model))}"
-    violation = Violation(LINEARIZABLE, reason, _evidence(path, model, explanation))
-    prefix = [described(model, operation) for operation in explanation.prefix]
-    core = [_shown(model, operation) for operation in explanation.core]
-    return Judged(len(history), {LINEARIZABLE: verdict}, [violation], details=CheckDetails(legal_prefix=prefix, core=core))
+        return TraceVerdicts(len(history), {LINEARIZABLE: verdict}, remark=limit)
+    reason = f"line {explanation.stuck.line}: {shortened(explanation.format_reason(model))}"
+    violation = Violation(LINEARIZABLE, reason, _collect_evidence(path, model, explanation))
+    prefix = [describe_operation(model, operation) for operation in explanation.prefix]
+    core = [_report_operation(model, operation) for operation in explanation.core]
+    return TraceVerdicts(len(history), {LINEARIZABLE: verdict}, [violation], details=CheckDetails(legal_prefix=prefix, core=core))
 
 
-def _shown(model: Model, operation: Operation) -> ClientOperation:
+def _report_operation(model: Model, operation: Operation) -> ClientOperation:
     """Return an operation with its times. Its end is None if the client never got a response."""
     process, request, response, call, end, line = operation
     text = shortened(model.describe(request, response))
     return ClientOperation(str(process), text, call, None if end == NEVER else end, line)
 
 
-def _evidence(path: str, model: Model, explanation: Explanation) -> list[Evidence]:
+def _collect_evidence(path: str, model: Model, explanation: Explanation) -> list[Evidence]:
     """List the operation that cannot be linearized, and then those that exclude it, in the order of the file."""
     others = sorted((op for op in explanation.core if op != explanation.stuck), key=lambda op: op.call)
-    return [Evidence(path, op.line, shortened(described(model, op))) for op in (explanation.stuck, *others)]
+    return [Evidence(path, op.line, shortened(describe_operation(model, op))) for op in (explanation.stuck, *others)]

@@ -23,7 +23,7 @@ MODELS: dict[str, Model] = {
 }
 
 
-def model_for(history: History) -> Model | None:
+def infer_model(history: History) -> Model | None:
     """Return the first model that accepts the form of all these operations, if any."""
     for model in MODELS.values():
         if all(model.takes(operation.request, operation.answer) for operation in history):

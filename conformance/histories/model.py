@@ -86,8 +86,8 @@ class Register(Model):
 
     def describe(self, request: Any, answer: Any) -> str:
         name, *values = request
-        text = f"{name}({', '.join(map(shown, values))})"
-        return f"{text} -> {shown(answer)}" if name in ("read", "get", "cas") or answer is UNKNOWN else text
+        text = f"{name}({', '.join(map(format_edn, values))})"
+        return f"{text} -> {format_edn(answer)}" if name in ("read", "get", "cas") or answer is UNKNOWN else text
 
 
 class CasRegister(Register):
@@ -121,12 +121,12 @@ class KeyValue(CasRegister):
         return key
 
 
-def shown(value: Any) -> str:
+def format_edn(value: Any) -> str:
     """Format a value in EDN, the notation of Jepsen's histories."""
     if type(value) is str:
         return json.dumps(value, ensure_ascii=False)
     if type(value) is tuple:
-        return f"[{' '.join(map(shown, value))}]"
+        return f"[{' '.join(map(format_edn, value))}]"
     if isinstance(value, str):  # a keyword or a symbol, whose own class knows how it is written
         return repr(value)
     if value is None:

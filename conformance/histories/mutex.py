@@ -10,7 +10,7 @@ from collections.abc import Hashable
 from typing import Any
 
 from kubeproof.conformance.histories.history import UNKNOWN
-from kubeproof.conformance.histories.model import REJECTED, Model, State, shown
+from kubeproof.conformance.histories.model import REJECTED, Model, State, format_edn
 
 FUNCTIONS = ("acquire", "release")
 
@@ -31,4 +31,4 @@ class Mutex(Model):
         return request[0] in FUNCTIONS and len(request) <= 2
 
     def describe(self, request: Any, answer: Any) -> str:
-        return f"{request[0]}({', '.join(map(shown, request[1:]))}){' -> ?' if answer is UNKNOWN else ''}"
+        return f"{request[0]}({', '.join(map(format_edn, request[1:]))}){' -> ?' if answer is UNKNOWN else ''}"

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.conformance.histories.history import UNKNOWN
-from kubeproof.conformance.histories.model import REJECTED, Model, State, shown
+from kubeproof.conformance.histories.model import REJECTED, Model, State, format_edn
 
 
 class Transactions(Model):
@@ -43,4 +43,4 @@ class Transactions(Model):
         return all(isinstance(step, tuple) and len(step) == 3 and step[0] in ("r", "w", "append") for step in sum(both, ()))
 
     def describe(self, request: Any, answer: Any) -> str:
-        return shown(request[1:] if answer is UNKNOWN else answer)
+        return format_edn(request[1:] if answer is UNKNOWN else answer)

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from itertools import accumulate
 from typing import Any
 
-from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation, events_of
-from kubeproof.conformance.histories.model import REJECTED, KeyValue, Prune, State, shown
+from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation, list_events
+from kubeproof.conformance.histories.model import REJECTED, KeyValue, Prune, State, format_edn
 
 
 class VersionedRegister(KeyValue):
@@ -35,12 +35,12 @@ class VersionedRegister(KeyValue):
 
     def look_ahead(self, history: History) -> Prune | None:
         """Prune states whose version is above one that a later operation observes. This bounds the updates without a response."""
-        events = events_of(history)
-        found = [NEVER if is_return else _version_found(history[index]) for index, is_return in events]
+        events = list_events(history)
+        found = [NEVER if is_return else _infer_version_before(history[index]) for index, is_return in events]
         highest = [*accumulate(reversed(found), min)][::-1]
         for position, (index, is_return) in enumerate(events):
             if is_return:  # the search goes no further than to the operation that returns
-                highest[position] = min(highest[position], _version_found(history[index]) + 1)
+                highest[position] = min(highest[position], _infer_version_before(history[index]) + 1)
 
         def prune(state: State, position: int, _reads: Iterable[int]) -> State:
             return REJECTED if state[0] > highest[position] else state
@@ -51,14 +51,14 @@ class VersionedRegister(KeyValue):
         return request[0] != "delete" and super().takes(request, answer)
 
     def describe(self, request: Any, answer: Any) -> str:
-        call = f"{request[0]}({', '.join(map(shown, request[1:]))})"
+        call = f"{request[0]}({', '.join(map(format_edn, request[1:]))})"
         if answer is UNKNOWN:
             return f"{call} -> ?"
-        value = f"{shown(answer[1])} at " if request[0] == "read" else ""
-        return f"{call} -> {value}version {shown(answer[0])}"
+        value = f"{format_edn(answer[1])} at " if request[0] == "read" else ""
+        return f"{call} -> {value}version {format_edn(answer[0])}"
 
 
-def _version_found(operation: Operation) -> float:
+def _infer_version_before(operation: Operation) -> float:
     """Return the version before the operation, or infinity if it is unknown."""
     if operation.answer is UNKNOWN or operation.answer[0] is None:
         return NEVER

@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from inspect import getsourcefile
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Placed, Proved, Simulated, outcome
+from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Placed, Proved, Simulated, make_outcome
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.releases import GivenRelease, read_release
@@ -52,10 +52,10 @@ def check(
     jobs = available_processors()
     if len(names) == 1 and clock_skew_s is None:
         assumed["release"] = None if release is None else read_release(release)
-        return outcome(Checked, check_file(names[0], format_, limits, rules=rules, jobs=jobs, **assumed))
+        return make_outcome(Checked, check_file(names[0], format_, limits, rules=rules, jobs=jobs, **assumed))
     if rules is not None or release is not None:
         raise TypeError("check() takes one path, and no clock_skew_s, with rules or a release")
-    return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, jobs=jobs, **assumed))
+    return make_outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, jobs=jobs, **assumed))
 
 
 def explore(
@@ -77,12 +77,12 @@ def explore(
     follow, or files with mappings. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder
     changes. Raises InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
     """
-    from kubeproof.conformance.report.exploration import exploration_lines
+    from kubeproof.conformance.report.exploration import format_exploration
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.explore import explore as explore_named
-    from kubeproof.conformance.scenarios.own_model import imported
+    from kubeproof.conformance.scenarios.own_model import import_model
 
-    name = _source(scenario) if callable(scenario) else os.fspath(scenario)
+    name = _locate_function(scenario) if callable(scenario) else os.fspath(scenario)
     how = How(
         available_processors(),
         keeps_steps=True,
@@ -97,14 +97,14 @@ def explore(
     limits = Limits(time_limit_s, memory_limit_mb)
     with ExitStack() as stack:
         if name.endswith(".py") or ".py:" in name:
-            own = stack.enter_context(imported(name))
-            result = explore_scenario(name, own.scenario(settings=texts), limits, how)
+            own = stack.enter_context(import_model(name))
+            result = explore_scenario(name, own.make_scenario(settings=texts), limits, how)
         else:
             result = explore_named(name, texts, limits, how)
-    return outcome(Explored, result, exploration_lines)
+    return make_outcome(Explored, result, format_exploration)
 
 
-def _source(function: Callable[..., Model]) -> str:
+def _locate_function(function: Callable[..., Model]) -> str:
     """Return a function as FILE.py:NAME."""
     file = getsourcefile(function)
     name = getattr(function, "__qualname__", "")
@@ -130,22 +130,24 @@ def manifests(
     `deployed` is the version from which they are rolled out. `invariants`, `accept` and `settings`, such as nodes=6, zones=3 or
     command="helm template .", are written as in kubeproof.toml, which is not read. Raises InvalidInput.
     """
-    from kubeproof.conformance.report.manifests import manifests_lines
+    from kubeproof.conformance.report.manifests import format_manifests_result
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
-    from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
-    from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
     try:
         wanted = convert(settings | {"events": [events] if isinstance(events, str) else [*events]}, Settings)
-        accepted = [configured(convert(each, Accept), "manifests()", None) for each in accept]
+        accepted = [parse_configured(convert(each, Accept), "manifests()", None) for each in accept]
     except InvalidKey as error:
         raise InvalidInput("manifests()", None, error.describe()) from None
     limits = Limits(time_limit_s, memory_limit_mb)
     folder = None if out is None else os.fspath(out)
-    results = results_of(wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions)
-    return [outcome(Examined, each, manifests_lines) for each in results]
+    results = check_applications(
+        wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions
+    )
+    return [make_outcome(Examined, each, format_manifests_result) for each in results]
 
 
 def prove(
@@ -160,15 +162,15 @@ def prove(
     """
     from kubeproof.conformance.proofs.custom import prove_all
     from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.work import How
+    from kubeproof.conformance.proofs.work import ProofOptions
     from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
-    from kubeproof.conformance.workers.processes import processes
+    from kubeproof.conformance.workers.processes import make_local_executor
     from kubeproof.models.catalogue import NAMES
 
     names = tuple(os.fspath(each) for each in specs) or NAMES
-    how = How(processes(available_processors()), load_hints(set(names) & set(NAMES)))
+    how = ProofOptions(make_local_executor(available_processors()), load_hints(set(names) & set(NAMES)))
     results = prove_all(names, only, how, Limits(time_limit_s, memory_limit_mb), find_ids(only or ""))
-    return [outcome(Proved, each) for each in results]
+    return [make_outcome(Proved, each) for each in results]
 
 
 def simulate(
@@ -189,7 +191,7 @@ def simulate(
     `liveness` all faults stop at the end, and the cluster must make progress. `out` is the file for the Run. Raises InvalidInput
     for unknown names.
     """
-    from kubeproof.conformance.scenarios.scenario import switches
+    from kubeproof.conformance.scenarios.scenario import resolve_switches
     from kubeproof.conformance.systems.raft.simulation import simulate as simulate_raft
 
     limits = Limits(time_limit_s, memory_limit_mb)
@@ -200,12 +202,12 @@ def simulate(
         seed=seed,
         events=events,
         faults=[*faults],
-        bug=(*switches(bugs),),
+        bug=(*resolve_switches(bugs),),
         liveness=liveness,
         out=target,
         limits=limits,
     )
-    return outcome(Simulated, result)
+    return make_outcome(Simulated, result)
 
 
 def schedule(
@@ -225,7 +227,7 @@ def schedule(
 
     files = [cluster] if isinstance(cluster, str | os.PathLike) else cluster
     settings = None if config is None else os.fspath(config)
-    return outcome(
+    return make_outcome(
         Placed,
         place([os.fspath(file) for file in files], pod, settings, Limits(time_limit_s), None, release=read_release(release)),
     )

@@ -10,10 +10,10 @@ import os
 import re
 from collections.abc import Sequence
 
-from kubeproof.conformance.library.outcomes import Tested, outcome
+from kubeproof.conformance.library.outcomes import Tested, make_outcome
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.operators.options import PATIENCE_S, Options, words_of
-from kubeproof.conformance.report.operators import operator_lines
+from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
+from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -43,7 +43,7 @@ def operator(
     """
     from kubeproof.conformance.operators.result import check_operator
 
-    words = words_of(command)
+    words = split_command(command)
     try:
         pattern = None if only is None else re.compile(only)
     except re.error as error:
@@ -52,4 +52,6 @@ def operator(
     options = options._replace(surroundings=Surroundings.parse(network, stubs))
     if release is not None:
         options = options._replace(release=read_release(release))
-    return outcome(Tested, check_operator(os.fspath(plan), words, options, Limits(time_limit_s, memory_limit_mb)), operator_lines)
+    return make_outcome(
+        Tested, check_operator(os.fspath(plan), words, options, Limits(time_limit_s, memory_limit_mb)), format_operator_result
+    )

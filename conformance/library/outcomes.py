@@ -13,8 +13,8 @@ from typing import Any, Self, TypeVar
 import click
 import msgspec
 
-from kubeproof.conformance.report.results import Lines, lines_for_people
-from kubeproof.conformance.run.properties import requiring, substantiated
+from kubeproof.conformance.report.results import ResultFormatter, format_result
+from kubeproof.conformance.run.properties import reject_vacuous_pass, require_properties
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
@@ -53,9 +53,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
             raise AssertionError(self.text)
         details = Details(properties=self.properties, not_judged=self.not_judged)
         names = [translate_id(name, {*self.properties, *self.not_judged}) for name in properties]
-        required = requiring(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), names)
+        required = require_properties(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), names)
         if required.verdict is not Verdict.HOLDS:
-            raise AssertionError(_text(required, lines_for_people))
+            raise AssertionError(_format_plain_text(required, format_result))
         return self
 
     def __str__(self) -> str:
@@ -202,11 +202,13 @@ class Examined(Outcome, frozen=True, kw_only=True):
 Kind = TypeVar("Kind", bound=Outcome)
 
 
-def outcome(kind: type[Kind], result: Result, lines: Lines = lines_for_people) -> Kind:
+def make_outcome(kind: type[Kind], result: Result, lines: ResultFormatter = format_result) -> Kind:
     """Convert a result to an outcome of this class. `lines` formats its text."""
-    result = substantiated(result)
-    return msgspec.convert(result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _text(result, lines)}, kind)
+    result = reject_vacuous_pass(result)
+    return msgspec.convert(
+        result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(result, lines)}, kind
+    )
 
 
-def _text(result: Result, lines: Lines) -> str:
+def _format_plain_text(result: Result, lines: ResultFormatter) -> str:
     return "\n".join(map(click.unstyle, lines(result)))

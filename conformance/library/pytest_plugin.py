@@ -74,9 +74,9 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
     recording = pyfuncitem.funcargs.get(FIXTURE)
     folder = pyfuncitem.funcargs.get("tmp_path", Path())
     if isinstance(recording, Path):
-        _judge(pyfuncitem, [recording])
+        _check_traces(pyfuncitem, [recording])
     for marker in pyfuncitem.iter_markers("kubeproof"):
-        _judge(pyfuncitem, [Path(str(folder), path) for path in marker.args], **marker.kwargs)
+        _check_traces(pyfuncitem, [Path(str(folder), path) for path in marker.args], **marker.kwargs)
     return done
 
 
@@ -85,7 +85,7 @@ def _require_support() -> None:
         pytest.fail(UNSUPPORTED, pytrace=False)
 
 
-def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None) -> None:
+def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None = None) -> None:
     """Fail the test unless its trace holds, and has checked those of the project's required properties that apply to it."""
     _require_support()
     from kubeproof.conformance.library.functions import check
@@ -115,15 +115,15 @@ class _RequiredNames:
         if report.when == "call":
             self._absent += [{*names} for key, names in report.user_properties if key == ABSENT and isinstance(names, list)]
 
-    def _unmatched(self) -> list[str]:
+    def _list_unmatched(self) -> list[str]:
         return sorted(set.intersection(*self._absent)) if self._absent else []
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        if self._unmatched() and session.exitstatus == pytest.ExitCode.OK:
+        if self._list_unmatched() and session.exitstatus == pytest.ExitCode.OK:
             session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        for name in self._unmatched():
+        for name in self._list_unmatched():
             terminalreporter.write_line(
                 f"kubeproof: [tool.kubeproof] requires {name}, which no trace of these tests has", red=True
             )

@@ -42,8 +42,8 @@ def serve(
     The arguments are those of `kubeproof serve`. After the block the recorded Run is checked: AssertionError says why it does not
     hold. Raises InvalidInput. It needs the extra `server`.
     """
-    from kubeproof.conformance.serve.background import running
-    from kubeproof.conformance.serve.components import control_plane
+    from kubeproof.conformance.serve.background import serve_in_background
+    from kubeproof.conformance.serve.components import assemble_control_plane
     from kubeproof.conformance.serve.destinations import Destinations
     from kubeproof.conformance.serve.manifests import read_manifests
     from kubeproof.conformance.serve.server import Options
@@ -59,7 +59,7 @@ def serve(
         raise InvalidInput("images", None, str(error)) from None
     options = Options(
         out=None if out is None else os.fspath(out),
-        components=partial(control_plane, nodes, Random(), rules=rules),
+        components=partial(assemble_control_plane, nodes, Random(), rules=rules),
         authorization=authorization,
         release=read_release(release),
         webhooks=Destinations.parse([services] if isinstance(services, str) else [*services], ()),
@@ -68,7 +68,7 @@ def serve(
     )
     with tempfile.TemporaryDirectory(prefix="kubeproof-") as folder:
         complete = Path(folder, "run.ndjson")
-        with running(options, complete) as cluster:
+        with serve_in_background(options, complete) as cluster:
             yield cluster
         checked = check(cluster.run)
         # The trace at `out` conceals confidential values, which can leave its check undecided.

@@ -80,11 +80,11 @@ def store_machine(
                 seen: Response | StoreError = self._send(request)
             except StoreError as error:
                 seen = error
-            assert _comparable(seen) == _comparable(expected), f"expected {expected}, got {seen}"
+            assert _make_comparable(seen) == _make_comparable(expected), f"expected {expected}, got {seen}"
 
     return StoreMachine
 
 
-def _comparable(answer: Response | StoreError) -> object:
+def _make_comparable(answer: Response | StoreError) -> object:
     """Return a response as it is, and of an error only its type."""
     return type(answer) if isinstance(answer, StoreError) else answer

@@ -15,15 +15,24 @@ from typing import NamedTuple
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.child import Child, State
-from kubeproof.conformance.nodes.encoding import event_of
+from kubeproof.conformance.nodes.encoding import convert_event
 from kubeproof.conformance.nodes.node import Panic
-from kubeproof.conformance.nodes.outcome import Cause, Died, Difference, Outcome, Reached, delivered, difference, of_reference
+from kubeproof.conformance.nodes.outcome import (
+    Cause,
+    Died,
+    Difference,
+    Outcome,
+    Reached,
+    convert_delivery,
+    encode_reference_outcome,
+    find_difference,
+)
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.state import Running
 
-Place = tuple[int, Running]
+MemberState = tuple[int, Running]
 """A member's number and its state."""
 
 
@@ -39,10 +48,10 @@ class Question(NamedTuple):
 # ---- questions
 
 
-def questions(exploration: Exploration, members: Members) -> Iterator[Question]:
+def generate_questions(exploration: Exploration, members: Members) -> Iterator[Question]:
     """Yield all local steps of members that an exploration has taken. The steps that lead to a state precede those from it."""
-    steps: dict[Place, list[Question]] = defaultdict(list)
-    named: dict[Place, set[tuple[str, system.Step]]] = defaultdict(set)
+    steps: dict[MemberState, list[Question]] = defaultdict(list)
+    named: dict[MemberState, set[tuple[str, system.Step]]] = defaultdict(set)
     for component, before, cause, step in exploration.taken_steps():
         if not isinstance(before, Running):
             continue
@@ -51,11 +60,11 @@ def questions(exploration: Exploration, members: Members) -> Iterator[Question]:
         else:
             steps[component + 1, before].append(Question(component + 1, before, cause, step))
     for key, taken in named.items():
-        steps[key] += _events(members, key, taken)
-    return _in_order(exploration.model.system.initial(), steps)
+        steps[key] += _recover_events(members, key, taken)
+    return _order_breadth_first(exploration.model.system.initial(), steps)
 
 
-def _events(members: Members, key: Place, taken: set[tuple[str, system.Step]]) -> Iterator[Question]:
+def _recover_events(members: Members, key: MemberState, taken: set[tuple[str, system.Step]]) -> Iterator[Question]:
     """Yield the events with their arguments. An exploration keeps only their names."""
     number, before = key
     for event in members.events(number - 1, before):
@@ -64,7 +73,7 @@ def _events(members: Members, key: Place, taken: set[tuple[str, system.Step]]) -
             yield Question(number, before, event, step)
 
 
-def _in_order(initial: Iterable[system.Local], steps: Mapping[Place, Iterable[Question]]) -> Iterator[Question]:
+def _order_breadth_first(initial: Iterable[system.Local], steps: Mapping[MemberState, Iterable[Question]]) -> Iterator[Question]:
     waiting = deque((number, state) for number, state in enumerate(initial, 1) if isinstance(state, Running))
     seen = set(waiting)
     while waiting:
@@ -90,14 +99,14 @@ class Agreement:
     asked: int = 0
     behind: int = 0
     differences: list[Difference] = field(default_factory=list)
-    _known: dict[Place, State] = field(default_factory=dict)
+    _known: dict[MemberState, State] = field(default_factory=dict)
 
     def run(self, questions: Iterable[Question], limits: Limits) -> None:
         """Compare the initial states, then ask all questions."""
         for number, state in enumerate(self.members.initial(), 1):
             if isinstance(state, Running):
-                theirs = _local(self.child.initial(number))
-                self._hold(number, None, "init", system.Step(state), Reached(theirs.told, ()), theirs)
+                theirs = _cast_state(self.child.initial(number))
+                self._compare(number, None, "init", system.Step(state), Reached(theirs.told, ()), theirs)
         for question in questions:
             limits.check()
             self._ask(question)
@@ -110,35 +119,35 @@ class Agreement:
             self.behind += 1
             return
         self.asked += 1
-        theirs, reached = answered(self.child, number, program_state, cause)
-        self._hold(number, program_state.told, cause, step, theirs, reached)
+        theirs, reached = take_program_step(self.child, number, program_state, cause)
+        self._compare(number, program_state.told, cause, step, theirs, reached)
 
-    def _hold(
+    def _compare(
         self, number: int, before: bytes | None, cause: Cause | str, step: system.Step, theirs: Outcome, reached: State | None
     ) -> None:
         """Record a difference between the two outcomes, or else pair the states that they reach."""
-        found = difference(number, before, cause, of_reference(self.members, number, step), theirs)
+        found = find_difference(number, before, cause, encode_reference_outcome(self.members, number, step), theirs)
         if found is not None:
             self.differences.append(found)
         elif reached is not None and isinstance(step.state, Running):
             self._known.setdefault((number, step.state), reached)
 
 
-def answered(child: Child, number: int, before: State, cause: Cause) -> tuple[Outcome, State | None]:
+def take_program_step(child: Child, number: int, before: State, cause: Cause) -> tuple[Outcome, State | None]:
     """Take a step of a program. Return its outcome, and the state that it reaches."""
     try:
         if isinstance(cause, system.Event) or isinstance(cause.body, Ask):
-            response = child.step(number, before, event_of(cause))
+            response = child.step(number, before, convert_event(cause))
         else:
-            response = child.receive(number, before, *delivered(cause))
+            response = child.receive(number, before, *convert_delivery(cause))
     except Panic as panic:
         return Died(str(panic)), None
     if response is None:
         return None, None
-    reached = _local(response.state)
+    reached = _cast_state(response.state)
     return Reached(reached.told, response.sends), reached
 
 
-def _local(state: object) -> State:
+def _cast_state(state: object) -> State:
     assert isinstance(state, State)
     return state

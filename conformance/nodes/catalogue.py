@@ -14,13 +14,13 @@ from pathlib import Path
 
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.node import Node
-from kubeproof.conformance.nodes.options import require_own
+from kubeproof.conformance.nodes.options import validate_node_options
 from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS
 from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
 from kubeproof.conformance.nodes.raftos import Raftos
 from kubeproof.conformance.nodes.raftos.release import RELEASE
-from kubeproof.conformance.nodes.reference import Reference, reference_options
+from kubeproof.conformance.nodes.reference import Reference, list_reference_options
 from kubeproof.conformance.run.verdict import InvalidInput
 
 REFERENCE = "reference"
@@ -33,46 +33,46 @@ Options = Mapping[str, Option]
 """The configuration of nodes. Missing options have the implementation's defaults."""
 
 
-def not_installed(name: str) -> str | None:
+def explain_not_installed(name: str) -> str | None:
     """Explain how to install an implementation that is missing. Return None if it is installed."""
     if name in PROGRAMS:
-        return PROGRAMS[name].why_not_built()
+        return PROGRAMS[name].explain_not_built()
     if name == RAFTOS:
-        return RELEASE.missing()
+        return RELEASE.explain_missing()
     version = name.removeprefix(PYSYNCOBJ)
-    return versions.release(version).missing() if version in versions.SHA256 else None
+    return versions.get_release(version).explain_missing() if version in versions.SHA256 else None
 
 
-def node_of(name: str, members: int, options: Options, own: Options | None = None) -> Node:
+def create_node(name: str, members: int, options: Options, own: Options | None = None) -> Node:
     """Create the adapter for a cluster of this implementation. Raises InvalidInput if it is unknown or not installed.
 
     `options` follow from a scenario's settings. `own` are its `node_options`, which take precedence.
     """
-    if missing := not_installed(name):
+    if missing := explain_not_installed(name):
         raise InvalidInput("node", None, missing)
     if own:
-        require_own(own, options_of(name))
+        validate_node_options(own, query_node_options(name))
     options = {**options, **(own or {})}
     if name == REFERENCE:
         return Reference(members, options)
     if name in PROGRAMS:
-        return Child(shlex.quote(str(PROGRAMS[name].built())), members, options)
+        return Child(shlex.quote(str(PROGRAMS[name].locate_binary())), members, options)
     if is_program(name):
         return Child(name, members, options)
     if name == RAFTOS:
-        _only(options)
+        _allow_only(options)
         return Raftos(members)
-    return _pysyncobj(name.removeprefix(PYSYNCOBJ), members, options)
+    return _create_pysyncobj(name.removeprefix(PYSYNCOBJ), members, options)
 
 
-def options_of(name: str) -> Options:
+def query_node_options(name: str) -> Options:
     """Return the options that an implementation has, with their defaults."""
-    node = node_of(name, 1, {})
+    node = create_node(name, 1, {})
     if isinstance(node, Child):
         with node:
             return node.greeting.options
     if name == REFERENCE:
-        return reference_options()
+        return list_reference_options()
     if name == RAFTOS:
         return {}
     return dict.fromkeys(PYSYNCOBJ_OPTIONS, 0)
@@ -83,17 +83,17 @@ def is_program(name: str) -> bool:
     return not name.startswith(PYSYNCOBJ) and name not in (REFERENCE, *PROGRAMS, RAFTOS)
 
 
-def digests(name: str) -> tuple[str, ...]:
+def digest_program(name: str) -> tuple[str, ...]:
     """Digest the files that a command line names, to detect that the program has changed. Its imports are not included."""
     if name in PROGRAMS:
-        return (PROGRAMS[name].built().parent.name,)
+        return (PROGRAMS[name].locate_binary().parent.name,)
     if not is_program(name):
         return ()
     named = [Path(word) for word in shlex.split(name)]
     return tuple([sha256(path.read_bytes()).hexdigest() for path in named if path.is_file()])
 
 
-def answers_as_reference(name: str) -> bool:
+def has_reference_format(name: str) -> bool:
     """Return whether the implementation has the reference's options and its format of states (nodes/encoding.py)."""
     return name in (REFERENCE, ETCD.name)
 
@@ -108,14 +108,14 @@ VERSIONS = tuple(f"{PYSYNCOBJ}{version}" for version in versions.SHA256)
 NAMES = (REFERENCE, *PROGRAMS, RAFTOS, *VERSIONS)
 
 
-def _pysyncobj(version: str, members: int, options: Options) -> Node:
+def _create_pysyncobj(version: str, members: int, options: Options) -> Node:
     if version not in versions.SHA256:
         raise InvalidInput("node", None, f"expected {' or '.join(VERSIONS)}, got {PYSYNCOBJ}{version}")
-    _only(options, *PYSYNCOBJ_OPTIONS)
+    _allow_only(options, *PYSYNCOBJ_OPTIONS)
     return PySyncObj(version, members, **{name: int(size) for name, size in options.items() if size})
 
 
-def _only(options: Options, *known: str) -> None:
+def _allow_only(options: Options, *known: str) -> None:
     for name in options:
         if name not in known:
             raise InvalidInput("node", None, f"expected {' and '.join(known) or 'none'} as options of this node, got {name}")

@@ -24,7 +24,7 @@ from kubeproof.conformance.explore.system import (
     Symmetry,
 )
 from kubeproof.conformance.nodes import properties
-from kubeproof.conformance.nodes.member import Member, Panicked, after
+from kubeproof.conformance.nodes.member import Member, Panicked, advance_member
 from kubeproof.conformance.nodes.node import (
     CAMPAIGN,
     HEARTBEAT,
@@ -86,9 +86,9 @@ class Cluster:
 
     def events(self, component: int, state: Local) -> Iterator[Event]:
         """Yield the events of a node, and breaks of its connections to members with higher numbers."""
-        return (event for event in self._events(component, state) if event.costs not in self.never)
+        return (event for event in self._generate_events(component, state) if event.costs not in self.never)
 
-    def _events(self, component: int, state: Local) -> Iterator[Event]:
+    def _generate_events(self, component: int, state: Local) -> Iterator[Event]:
         if isinstance(state, Member):
             for name, argument in self.node.events(state.number, state.state):
                 if name != CAMPAIGN or state.number <= self.candidates:
@@ -106,7 +106,7 @@ class Cluster:
         if event.name == CAMPAIGN and self.observe(state).term >= self.terms:
             return Step(state, beyond="terms")
         own = NodeEvent(event.name, event.argument)
-        step = self._taken(state, event.name, lambda: self.node.step(state.number, state.state, own))
+        step = self._take_step(state, event.name, lambda: self.node.step(state.number, state.state, own))
         if step is not None and event.name == RESTART and self.connected:
             step = step._replace(cuts=tuple([other for other in range(self.members) if other != component]))
         return step
@@ -117,9 +117,9 @@ class Cluster:
             return Step(state)
         body = message.body
         assert isinstance(body, Delivered)
-        return self._taken(state, RECEIVE, lambda: self.node.receive(state.number, state.state, body.sender, body.message))
+        return self._take_step(state, RECEIVE, lambda: self.node.receive(state.number, state.state, body.sender, body.message))
 
-    def _taken(self, member: Member, event: str, call_node: Callable[[], Answer | None]) -> Step | None:
+    def _take_step(self, member: Member, event: str, call_node: Callable[[], Answer | None]) -> Step | None:
         try:
             result = call_node()
         except Panic as panic:
@@ -127,7 +127,7 @@ class Cluster:
         if result is None:
             return None
         reached = self.node.observe(member.number, result.state)
-        state = after(member, self.observe(member), reached, result, event)
+        state = advance_member(member, self.observe(member), reached, result, event)
         return Step(state, tuple([Message(sent.to - 1, Delivered(member.number, sent)) for sent in result.sends]))
 
 
@@ -174,17 +174,17 @@ def model(
         capacity * members * (members - 1) if capacity else messages,
         capacity or None,
         active_budgets,
-        symmetry=_symmetry(node, candidates or members) if symmetry else None,
-        always=properties.always(cluster.observe, leaves_out),
-        sometimes=properties.sometimes(cluster.observe, proposes=COSTS[PROPOSE] in active_budgets),
-        recoverable=(properties.can_commit(cluster.observe, finite),) if recovery else (),
-        describe=Describing(cluster).describe,
+        symmetry=_build_symmetry(node, candidates or members) if symmetry else None,
+        always=properties.list_invariants(cluster.observe, leaves_out),
+        sometimes=properties.list_witnesses(cluster.observe, proposes=COSTS[PROPOSE] in active_budgets),
+        recoverable=(properties.define_can_commit(cluster.observe, finite),) if recovery else (),
+        describe=Describer(cluster).describe,
         bounds={"terms": terms},
         set_by=dict.fromkeys((MESSAGES, LINK), "capacity" if capacity else "messages"),
     )
 
 
-def _symmetry(node: Node, alike: int) -> Symmetry:
+def _build_symmetry(node: Node, alike: int) -> Symmetry:
     """Make the symmetry of the first `alike` members, which differ only in their numbers."""
     if not isinstance(node, Renaming):
         raise InvalidInput("symmetry", None, f"expected a node that can be renamed, which {node.name} cannot")
@@ -204,7 +204,7 @@ def _symmetry(node: Node, alike: int) -> Symmetry:
 
 
 @dataclass(frozen=True, slots=True)
-class Describing:
+class Describer:
     """Describes local states and messages for people."""
 
     cluster: Cluster
@@ -213,31 +213,31 @@ class Describing:
         """Describe a value in a short line."""
         match value:
             case Member():
-                return _observed(self.cluster.observe(value))
+                return _format_observation(self.cluster.observe(value))
             case Panicked(_, reason):
                 return f"dead: {reason}"
             case Delivered(sender, message):
-                return f"{message.type} {sender}->{message.to} ({_body(message.body)})"
+                return f"{message.type} {sender}->{message.to} ({_format_body(message.body)})"
         return str(value)
 
 
-def _body(body: Hashable) -> str:
+def _format_body(body: Hashable) -> str:
     """Format a body that consists of names and values; any other body as text."""
     if isinstance(body, tuple) and all(isinstance(item, tuple) and len(item) == 2 for item in body):
-        return ", ".join(f"{name} {in_brief(value)}" for name, value in body)
+        return ", ".join(f"{name} {format_briefly(value)}" for name, value in body)
     return str(body)
 
 
-def in_brief(value: object) -> str:
+def format_briefly(value: object) -> str:
     """Format a value for people. Long bytes are shown as their length."""
     if isinstance(value, tuple):
-        return f"({', '.join(map(in_brief, value))})"
+        return f"({', '.join(map(format_briefly, value))})"
     if isinstance(value, bytes) and len(value) > BYTES_SHOWN:
         return f"{len(value):,} bytes"
     return str(value)
 
 
-def _observed(observed: Observed) -> str:
+def _format_observation(observed: Observed) -> str:
     log = " ".join(f"{entry.term}/{entry.index}" for entry in observed.log)
     vote = f" voted for {observed.voted_for}" if observed.voted_for else ""
     progress = "".join(f" {peer.node} has {peer.match_index}, next {peer.next_index}" for peer in observed.progress)

@@ -14,11 +14,11 @@ from typing import TypeVar
 import msgspec
 
 from kubeproof.conformance.nodes import protocol
-from kubeproof.conformance.nodes.process import Process, shown
-from kubeproof.conformance.run.ndjson import depth_of, explained
+from kubeproof.conformance.nodes.process import Process, format_line
+from kubeproof.conformance.run.ndjson import explain_validation_error, measure_nesting
 from kubeproof.conformance.run.verdict import InvalidInput
 
-OBSERVE = protocol.encoded(protocol.Observe())
+OBSERVE = protocol.encode_canonically(protocol.Observe())
 
 DEPTH_MAX = 100
 TOO_DEEP = f"expected at most {DEPTH_MAX} objects and arrays inside each other"
@@ -38,9 +38,9 @@ class Conversation:
     def __init__(self, command: str, members: int, options: Mapping[str, protocol.Option], answer_s: float) -> None:
         self._members = members
         self._options = dict(options)
-        self._process = Process(_words(command), command, answer_s)
+        self._process = Process(_split_command(command), command, answer_s)
         try:
-            self.greeting = self._greeted()
+            self.greeting = self._greet()
         except BaseException:
             self.end()
             raise
@@ -54,77 +54,81 @@ class Conversation:
         """End the process."""
         self._process.stop()
 
-    def ask(self, calls: Sequence[bytes]) -> list[bytes]:
+    def exchange(self, calls: Sequence[bytes]) -> list[bytes]:
         """Send calls without waiting in between, and return the response to each."""
         return self._process.exchange(calls)
 
-    def failed(self, problem: str) -> InvalidInput:
+    def build_error(self, problem: str) -> InvalidInput:
         """Make the error for an invalid response."""
-        return self._process.failed(problem)
+        return self._process.build_error(problem)
 
     # ---- calls
 
-    def init(self, number: int) -> bytes:
+    def encode_init(self, number: int) -> bytes:
         """Make the call that starts this node for the first time."""
-        return protocol.encoded(protocol.Init(number, self._members, self._options))
+        return protocol.encode_canonically(protocol.Init(number, self._members, self._options))
 
-    def restore(self, number: int, state: object) -> bytes:
+    def encode_restore(self, number: int, state: object) -> bytes:
         """Make the call that restores a state, as returned by `observe`."""
-        return protocol.encoded(protocol.Restore(number, self._members, self._options, state))
+        return protocol.encode_canonically(protocol.Restore(number, self._members, self._options, state))
 
     # ---- responses
 
-    def begun(self, line: bytes) -> None:
-        """Check the response to `init`."""
-        self._decoded(line, protocol.Begun, "init")
+    def check_init_response(self, line: bytes) -> None:
+        """Check the response to `encode_init`."""
+        self._decode(line, protocol.Begun, "init")
 
-    def restored(self, line: bytes) -> bool:
-        """Decode the response to `restore`: whether the node has restored the state."""
-        return self._decoded(line, protocol.Restored, "restore").restored
+    def decode_restore_response(self, line: bytes) -> bool:
+        """Decode the response to `encode_restore`: whether the node has restored the state."""
+        return self._decode(line, protocol.Restored, "restore").restored
 
-    def stepped(self, line: bytes) -> protocol.Stepped:
+    def decode_step_response(self, line: bytes) -> protocol.Stepped:
         """Decode the response to `step`."""
-        stepped = self._decoded(line, protocol.Stepped, "step")
+        stepped = self._decode(line, protocol.Stepped, "step")
         for message in stepped.sends:
             self._require_members("step", "sends.to", message.to)
         for observation in stepped.between:
             self._check(observation, "step")
         return stepped
 
-    def told(self, line: bytes) -> bytes:
+    def decode_observation(self, line: bytes) -> bytes:
         """Decode the response to `observe`. Returns it in canonical JSON."""
-        situation = self._decoded(line, protocol.Situation, "observe")
+        situation = self._decode(line, protocol.Situation, "observe")
         self._check(situation, "observe")
         known = (*protocol.STANDARD_EVENTS, *self.greeting.events)
         for event in situation.events:
             if event.name not in known:
-                raise self._expected("observe", "events.name", f"{', '.join(known)} (hello declares other names)", event.name)
-        return protocol.encoded(situation)
+                raise self._explain_wrong_field(
+                    "observe", "events.name", f"{', '.join(known)} (hello declares other names)", event.name
+                )
+        return protocol.encode_canonically(situation)
 
-    def _greeted(self) -> protocol.Greeting:
-        line = self.ask([protocol.encoded(protocol.Hello())])[0]
-        version = self._decoded(line, _Version, "hello").version
+    def _greet(self) -> protocol.Greeting:
+        line = self.exchange([protocol.encode_canonically(protocol.Hello())])[0]
+        version = self._decode(line, _Version, "hello").version
         if version != protocol.VERSION:
-            raise self._expected("hello", "version", str(protocol.VERSION), str(version))
-        greeting = self._decoded(line, protocol.Greeting, "hello")
-        self._process.called = shown(greeting.name.encode())
+            raise self._explain_wrong_field("hello", "version", str(protocol.VERSION), str(version))
+        greeting = self._decode(line, protocol.Greeting, "hello")
+        self._process.called = format_line(greeting.name.encode())
         for name in self._options:
             if name not in greeting.options:
-                raise self.failed(f"has the options {', '.join(greeting.options) or '(none)'}: expected one of them, got {name}")
+                raise self.build_error(
+                    f"has the options {', '.join(greeting.options) or '(none)'}: expected one of them, got {name}"
+                )
         return greeting
 
-    def _decoded(self, line: bytes, type_: type[Decoded], call: str) -> Decoded:
+    def _decode(self, line: bytes, type_: type[Decoded], call: str) -> Decoded:
         try:
-            if _depth(line) <= DEPTH_MAX:
+            if _measure_depth(line) <= DEPTH_MAX:
                 return msgspec.json.decode(line, type=type_)
             problem = TOO_DEEP
         except msgspec.ValidationError as error:
-            problem = explained(str(error), type_)
+            problem = explain_validation_error(str(error), type_)
         except (msgspec.DecodeError, UnicodeDecodeError):
-            problem = f"expected one JSON object, got {shown(line) or 'an empty line'}"
+            problem = f"expected one JSON object, got {format_line(line) or 'an empty line'}"
         except RecursionError:
             problem = TOO_DEEP
-        raise self.failed(f"sent an invalid response to `{call}`: {problem}")
+        raise self.build_error(f"sent an invalid response to `{call}`: {problem}")
 
     def _check(self, observation: protocol.Observation, call: str) -> None:
         """Check the rules that types do not express."""
@@ -135,17 +139,19 @@ class Conversation:
         first = observation.log[0].index
         for at, entry in enumerate(observation.log, first):
             if entry.index != at:
-                raise self._expected(call, f"log[{at - first}].index", str(at), str(entry.index))
+                raise self._explain_wrong_field(call, f"log[{at - first}].index", str(at), str(entry.index))
 
     def _require_members(self, call: str, field: str, number: int) -> None:
         if number > self._members:
-            raise self._expected(call, field, f"at most {self._members}", str(number))
+            raise self._explain_wrong_field(call, field, f"at most {self._members}", str(number))
 
-    def _expected(self, call: str, field: str, expected: str, got: str) -> InvalidInput:
-        return self.failed(f"sent an invalid response to `{call}`: {field}: expected {expected}, got {shown(got.encode())}")
+    def _explain_wrong_field(self, call: str, field: str, expected: str, got: str) -> InvalidInput:
+        return self.build_error(
+            f"sent an invalid response to `{call}`: {field}: expected {expected}, got {format_line(got.encode())}"
+        )
 
 
-def _words(command: str) -> list[str]:
+def _split_command(command: str) -> list[str]:
     try:
         words = shlex.split(command)
     except ValueError as problem:
@@ -155,8 +161,8 @@ def _words(command: str) -> list[str]:
     return words
 
 
-def _depth(line: bytes) -> int:
+def _measure_depth(line: bytes) -> int:
     """Return the nesting depth of a line of JSON, or 0 if it has too few brackets to be nested too deeply."""
     if line.count(b"{") + line.count(b"[") <= DEPTH_MAX:
         return 0
-    return depth_of(msgspec.json.decode(line))
+    return measure_nesting(msgspec.json.decode(line))

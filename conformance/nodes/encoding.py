@@ -37,7 +37,7 @@ ROLES: Mapping[StateType, Any] = {
 }
 
 
-def plain(value: object) -> Any:
+def convert_to_json(value: object) -> Any:
     """Convert a value of impl/raft to JSON."""
     if isinstance(value, Enum):
         return value.name if value else ""
@@ -46,19 +46,19 @@ def plain(value: object) -> Any:
     if isinstance(value, frozenset):
         return sorted(value)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
-        named = {name.rstrip("_"): plain(item) for name, item in zip(value._fields, value, strict=True)}
+        named = {name.rstrip("_"): convert_to_json(item) for name, item in zip(value._fields, value, strict=True)}
         return {name: item for name, item in named.items() if item}
-    return [plain(item) for item in value] if isinstance(value, tuple) else value
+    return [convert_to_json(item) for item in value] if isinstance(value, tuple) else value
 
 
 # ---- a member
 
 
-def told(state: Running, events: Iterable[system.Event]) -> bytes:
+def encode_observation(state: Running, events: Iterable[system.Event]) -> bytes:
     """Encode a member's response to `observe`."""
-    offered = tuple([protocol.Event(event.name, words_of(event.argument)) for event in events])
+    offered = tuple([protocol.Event(event.name, convert_argument(event.argument)) for event in events])
     raft = state.node.raft
-    return protocol.encoded(
+    return protocol.encode_canonically(
         protocol.Situation(
             role=ROLES[state.role],
             term=state.term,
@@ -66,14 +66,14 @@ def told(state: Running, events: Iterable[system.Event]) -> bytes:
             commit_index=state.commit,
             voted_for=raft.vote,
             leader=raft.lead,
-            progress=_progress(state),
+            progress=_convert_progress(state),
             events=offered,
-            state=plain(state),
+            state=convert_to_json(state),
         )
     )
 
 
-def _progress(state: Running) -> tuple[protocol.Progress, ...]:
+def _convert_progress(state: Running) -> tuple[protocol.Progress, ...]:
     others = [(member, known) for member, known in state.node.raft.tracker.progress if member != state.id]
     return tuple([protocol.Progress(member, known.match, known.next) for member, known in others]) if state.leads else ()
 
@@ -81,15 +81,15 @@ def _progress(state: Running) -> tuple[protocol.Progress, ...]:
 # ---- events
 
 
-def event_of(cause: system.Event | system.Message) -> Event:
+def convert_event(cause: system.Event | system.Message) -> Event:
     """Convert an event of a member, or a client's read request."""
     if isinstance(cause, system.Event):
-        return Event(cause.name, words_of(cause.argument))
+        return Event(cause.name, convert_argument(cause.argument))
     assert isinstance(cause.body, Ask)
     return Event(READ, cause.body.read)
 
 
-def words_of(argument: object) -> int | str | None:
+def convert_argument(argument: object) -> int | str | None:
     """Convert an event's argument."""
     match argument:
         case ConfChange(type_, member):
@@ -105,43 +105,43 @@ def words_of(argument: object) -> int | str | None:
 # ---- messages
 
 
-def sends_of(number: int, sends: tuple[system.Message, ...]) -> tuple[Sent, ...]:
+def convert_sends(number: int, sends: tuple[system.Message, ...]) -> tuple[Sent, ...]:
     """Convert a member's messages to others, and the reads that it serves. Applied entries are part of its state."""
-    return tuple([sent for message in sends for sent in _sent(number, message.body)])
+    return tuple([sent for message in sends for sent in _convert_send(number, message.body)])
 
 
-def _sent(number: int, body: object) -> Iterator[Sent]:
+def _convert_send(number: int, body: object) -> Iterator[Sent]:
     if isinstance(body, Message):
         acknowledges = body.index if body.type is MessageType.MsgAppResp and not body.reject else None
-        yield Sent(body.to, body.type.name, encoded(body), body.term, acknowledges)
+        yield Sent(body.to, body.type.name, encode_message(body), body.term, acknowledges)
     if isinstance(body, Served):
-        text = protocol.encoded({"read": str(body.read), "index": body.index}).decode()
+        text = protocol.encode_canonically({"read": str(body.read), "index": body.index}).decode()
         yield Sent(number, SERVED, text, 0)
 
 
-def encoded(message: Message) -> str:
+def encode_message(message: Message) -> str:
     """Encode the body of a message."""
-    return protocol.encoded(plain(message)).decode()
+    return protocol.encode_canonically(convert_to_json(message)).decode()
 
 
-def decoded(body: str) -> Message:
+def decode_message(body: str) -> Message:
     """Decode the body of a message. Messages of the storage threads, which contain responses, are never sent."""
     raw = json.decode(body)
     fields: dict[str, Any] = {("from_" if name == "from" else name): value for name, value in raw.items()}
     fields["type"] = MessageType[fields["type"]]
-    fields["entries"] = tuple([_entry(entry) for entry in fields.get("entries", ())])
+    fields["entries"] = tuple([_decode_entry(entry) for entry in fields.get("entries", ())])
     fields["context"] = fields.get("context", "").encode("latin-1")
     if "snapshot" in fields:
-        fields["snapshot"] = _snapshot(fields["snapshot"])
+        fields["snapshot"] = _decode_snapshot(fields["snapshot"])
     return Message(**fields)
 
 
-def _entry(raw: Mapping[str, Any]) -> Entry:
+def _decode_entry(raw: Mapping[str, Any]) -> Entry:
     type_ = EntryType[raw.get("type", "EntryNormal")]
     return Entry(raw.get("term", 0), raw.get("index", 0), type_, raw.get("data", "").encode("latin-1"))
 
 
-def _snapshot(raw: Mapping[str, Any]) -> Snapshot:
+def _decode_snapshot(raw: Mapping[str, Any]) -> Snapshot:
     membership: dict[str, Any] = {
         name: value if isinstance(value, bool) else tuple(value) for name, value in raw.get("conf_state", {}).items()
     }

@@ -22,7 +22,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.children import start_command
 
 
@@ -55,14 +55,14 @@ class Release:
         """The name in messages."""
         return f"{self.package.name} {self.package.version}"
 
-    def folder(self) -> Path:
+    def locate_folder(self) -> Path:
         """Return the folder of this release, installed or not."""
-        return cache_folder() / self.package.name / self.package.version
+        return locate_cache_folder() / self.package.name / self.package.version
 
     def is_installed(self) -> bool:
-        return (self.folder() / self.modules[0]).is_dir()
+        return (self.locate_folder() / self.modules[0]).is_dir()
 
-    def missing(self) -> str | None:
+    def explain_missing(self) -> str | None:
         """Explain how to install the release. Return None if it is installed."""
         return None if self.is_installed() else f"{self.name} is not installed: `kubeproof adapters` does that"
 
@@ -70,14 +70,14 @@ class Release:
         """Install the release, unless it is installed. Raises CannotBeInstalled."""
         if self.is_installed():
             return
-        target = self.folder()
-        with fresh_folder(target.parent) as fresh:
+        target = self.locate_folder()
+        with create_staging_folder(target.parent) as fresh:
             requirements = fresh / "requirements.txt"
             lines = [f"{name}=={version} --hash=sha256:{digest}\n" for name, version, digest in (self.package, *self.needs)]
             requirements.write_text("".join(lines))
-            python = _python_with_pip(fresh)
+            python = _find_python_with_pip(fresh)
             pip = [python, "-m", "pip", "--disable-pip-version-check", "install", "-q", "--retries", "1"]
-            if python == sys.executable and _setuptools_builds_wheels():
+            if python == sys.executable and _can_setuptools_build_wheels():
                 pip.append("--no-build-isolation")  # otherwise pip installs setuptools again for each release
             run_installer([*pip, "--no-deps", "--require-hashes", "-r", str(requirements), "--target", str(fresh / "installed")])
             (fresh / "installed").replace(target)
@@ -94,13 +94,13 @@ class Release:
 
         Several releases can be loaded at once: each keeps its own modules, and `import` finds none of them.
         """
-        if missing := self.missing():
+        if missing := self.explain_missing():
             raise NotInstalled(missing)
-        return _loaded(self, module)
+        return _import_once(self, module)
 
 
 @contextmanager
-def fresh_folder(parent: Path) -> Iterator[Path]:
+def create_staging_folder(parent: Path) -> Iterator[Path]:
     """Create a temporary folder in `parent`, from which the result can be moved by renaming. Raises CannotBeInstalled."""
     try:
         parent.mkdir(parents=True, exist_ok=True)
@@ -123,7 +123,7 @@ def run_installer(command: Sequence[str], folder: Path | None = None) -> None:
         raise CannotBeInstalled(reasons[-1])
 
 
-def _python_with_pip(folder: Path) -> str:
+def _find_python_with_pip(folder: Path) -> str:
     """Return this Python, or that of a new environment in `folder` if this one has no pip, as with pipx and uv."""
     if find_spec("pip") is not None:
         return sys.executable
@@ -131,7 +131,7 @@ def _python_with_pip(folder: Path) -> str:
     return str(folder / "pip" / "bin" / "python")
 
 
-def _setuptools_builds_wheels() -> bool:
+def _can_setuptools_build_wheels() -> bool:
     """Return whether this Python has setuptools 70.1 or newer. Older ones need the package wheel."""
     try:
         major, minor, *_ = version("setuptools").split(".")
@@ -141,19 +141,19 @@ def _setuptools_builds_wheels() -> bool:
 
 
 @cache
-def _loaded(release: Release, module: str) -> ModuleType:
-    with _imported_from(release.folder(), release.modules):
+def _import_once(release: Release, module: str) -> ModuleType:
+    with _isolate_imports(release.locate_folder(), release.modules):
         return importlib.import_module(module)
 
 
 @contextmanager
-def _imported_from(path: Path, names: Collection[str]) -> Iterator[None]:
+def _isolate_imports(path: Path, names: Collection[str]) -> Iterator[None]:
     """Import the packages `names` from `path` within the block, and restore `sys.modules` afterwards."""
 
-    def theirs() -> list[str]:
+    def list_loaded() -> list[str]:
         return [name for name in sys.modules if name.partition(".")[0] in names]
 
-    hidden = {name: sys.modules.pop(name) for name in theirs()}
+    hidden = {name: sys.modules.pop(name) for name in list_loaded()}
     sys.path.insert(0, str(path))
     try:
         with warnings.catch_warnings():
@@ -161,6 +161,6 @@ def _imported_from(path: Path, names: Collection[str]) -> Iterator[None]:
             yield
     finally:
         sys.path.remove(str(path))
-        for name in theirs():
+        for name in list_loaded():
             del sys.modules[name]
         sys.modules.update(hidden)

@@ -31,7 +31,7 @@ class Panicked(NamedTuple):
     reason: str
 
 
-def after(member: Member, before: Observed, reached: Observed, result: Answer, event: str) -> Member:
+def advance_member(member: Member, before: Observed, reached: Observed, result: Answer, event: str) -> Member:
     """Return the member after a step, having checked every intermediate observation against the one before."""
     broken: list[str] = []
     acknowledged = member.acknowledged
@@ -39,7 +39,7 @@ def after(member: Member, before: Observed, reached: Observed, result: Answer, e
     for current in (*result.between, reached):
         if current.term != previous.term:
             acknowledged = 0
-        broken += broken_promises(previous, current, acknowledged, restarts=event == RESTART)
+        broken += find_violated_properties(previous, current, acknowledged, restarts=event == RESTART)
         previous = current
     newly_acknowledged = [
         sent.acknowledges for sent in result.sends if sent.acknowledges is not None and sent.term in (None, previous.term)
@@ -47,7 +47,7 @@ def after(member: Member, before: Observed, reached: Observed, result: Answer, e
     return Member(member.number, result.state, max([acknowledged, *newly_acknowledged]), tuple(dict.fromkeys(broken)))
 
 
-def broken_promises(before: Observed, after: Observed, acknowledged: int, *, restarts: bool) -> list[str]:
+def find_violated_properties(before: Observed, after: Observed, acknowledged: int, *, restarts: bool) -> list[str]:
     """Return the names of the properties that are violated between two observations (see properties.py)."""
     same_term = before.term == after.term
     stays_leader = before.role is after.role is Role.LEADER and same_term and not restarts
@@ -55,14 +55,14 @@ def broken_promises(before: Observed, after: Observed, acknowledged: int, *, res
         "term_never_falls": before.term <= after.term,
         "votes_once": not (same_term and before.voted_for) or after.voted_for == before.voted_for,
         "commit_index_never_falls": restarts or before.commit_index <= after.commit_index,
-        "match_index_never_falls": not stays_leader or _matches_grow(before, after),
+        "match_index_never_falls": not stays_leader or _are_matches_monotone(before, after),
         "own_term_committed": not stays_leader or _commits_own_term(before, after),
-        "acknowledged_entries_kept": not same_term or _keeps(before, after, acknowledged),
+        "acknowledged_entries_kept": not same_term or _has_kept_acknowledged(before, after, acknowledged),
     }
     return [name for name, is_kept in kept.items() if not is_kept]
 
 
-def _matches_grow(before: Observed, after: Observed) -> bool:
+def _are_matches_monotone(before: Observed, after: Observed) -> bool:
     old_matches = {peer.node: peer.match_index for peer in before.progress}
     return all(old_matches.get(peer.node, 0) <= peer.match_index for peer in after.progress)
 
@@ -73,7 +73,7 @@ def _commits_own_term(before: Observed, after: Observed) -> bool:
     return all(entry.term == after.term for entry in after.log if entry.index == after.commit_index)
 
 
-def _keeps(before: Observed, after: Observed, acknowledged: int) -> bool:
+def _has_kept_acknowledged(before: Observed, after: Observed, acknowledged: int) -> bool:
     """Return whether a node has kept its acknowledged entries. Compacted entries count as kept."""
     if not (before.log and after.log):
         return all(entry.index > acknowledged for entry in before.log)

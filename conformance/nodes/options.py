@@ -2,7 +2,7 @@
 
 Scenarios are written for the reference model (`Setup`). Some of their settings concern only the environment, such as message
 loss; some only the reference supports; the rest, such as `pre_vote`, configure the node. A scenario may add options that are
-specific to one implementation under `node_options`, which `require_own` validates.
+specific to one implementation under `node_options`, which `validate_node_options` validates.
 """
 
 from __future__ import annotations
@@ -12,38 +12,38 @@ from collections.abc import Collection, Mapping
 from dataclasses import fields
 
 from kubeproof.conformance.nodes.protocol import COUNT_MAX, Option
-from kubeproof.conformance.run.names import unknown_key
+from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
-OF_THE_WORLD = (
+ENVIRONMENT_SETTINGS = (
     *("members", "messages", "drops", "duplicates", "lossy", "symmetry", "recovery"),
     *("client", "reads", "read_retries", "stops", "partitions", "bugs"),
 )
 """Settings that no node depends on."""
 BUDGETS = ("terms", "proposals", "crashes", "heartbeats", "endless_heartbeats", "transfers", "changes", "compactions")
 """Budgets, which the harness counts. Only a node that is compared with the reference needs them, to offer the same events."""
-ONLY_OURS = ("vote_request_after_write", "comeback", "unaware")
+REFERENCE_ONLY = ("vote_request_after_write", "comeback", "unaware")
 """Options that only the reference has."""
 
 Options = dict[str, int | bool]
 
 
-def every_option(setup: Setup) -> Options:
+def collect_all_options(setup: Setup) -> Options:
     """Return all options that a node needs to take the same steps as the reference in this setup."""
-    refuse(setup, (*ONLY_OURS, "stops", "partitions"), "only the reference supports it")
-    return {name: value for name, value in _values(setup).items() if name not in (*OF_THE_WORLD, *ONLY_OURS)}
+    refuse(setup, (*REFERENCE_ONLY, "stops", "partitions"), "only the reference supports it")
+    return {name: value for name, value in _read_fields(setup).items() if name not in (*ENVIRONMENT_SETTINGS, *REFERENCE_ONLY)}
 
 
-def options_to_explore(setup: Setup) -> Options:
+def collect_options_to_explore(setup: Setup) -> Options:
     """Return all options, with one more term: the node must offer the campaign that the bound cuts off, to have it counted."""
-    return every_option(setup) | {"terms": setup.terms + 1}
+    return collect_all_options(setup) | {"terms": setup.terms + 1}
 
 
-def changed_options(setup: Setup) -> Options:
+def collect_changed_options(setup: Setup) -> Options:
     """Return the options that differ from the defaults, except budgets."""
-    defaults = _values(Setup())
-    return {name: value for name, value in every_option(setup).items() if value != defaults[name] and name not in BUDGETS}
+    defaults = _read_fields(Setup())
+    return {name: value for name, value in collect_all_options(setup).items() if value != defaults[name] and name not in BUDGETS}
 
 
 def refuse(setup: Setup, names: Collection[str], why: str) -> None:
@@ -53,16 +53,18 @@ def refuse(setup: Setup, names: Collection[str], why: str) -> None:
             raise InvalidInput(name, None, f"expected none: {why}")
 
 
-def require_own(own: Mapping[str, Option], defaults: Mapping[str, Option]) -> None:
+def validate_node_options(own: Mapping[str, Option], defaults: Mapping[str, Option]) -> None:
     """Raise InvalidInput unless the node has each of these options, with a default of the same type."""
     for name, value in own.items():
         field = f"node_options.{name}"
         if name not in defaults:
-            raise InvalidInput(field, None, unknown_key(name, defaults) if defaults else "expected none: the node has no options")
+            raise InvalidInput(
+                field, None, explain_unknown_key(name, defaults) if defaults else "expected none: the node has no options"
+            )
         if type(value) is not type(defaults[name]) or (isinstance(value, int) and not 0 <= value <= COUNT_MAX):
             expected = {bool: "true or false", int: "a number from 0", str: "text"}[type(defaults[name])]
             raise InvalidInput(field, None, f"expected {expected}, got {json.dumps(value)}")
 
 
-def _values(setup: Setup) -> Options:
+def _read_fields(setup: Setup) -> Options:
     return {field.name: getattr(setup, field.name) for field in fields(Setup)}

@@ -12,9 +12,9 @@ from typing import Any, NamedTuple
 from msgspec import json
 
 from kubeproof.conformance.explore import system
-from kubeproof.conformance.nodes.encoding import event_of, sends_of, told
+from kubeproof.conformance.nodes.encoding import convert_event, convert_sends, encode_observation
 from kubeproof.conformance.nodes.node import Sent
-from kubeproof.conformance.nodes.translation import delivery_of, step_of
+from kubeproof.conformance.nodes.translation import encode_delivery_call, encode_event_call
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running
@@ -61,72 +61,76 @@ class Difference(NamedTuple):
     history: tuple[Any, ...] = ()
 
 
-def of_reference(members: Members, number: int, step: system.Step) -> Outcome:
+def encode_reference_outcome(members: Members, number: int, step: system.Step) -> Outcome:
     """Return the outcome of a step of the reference."""
     if isinstance(step.state, Panicked):
         return Died(step.state.reason)
     assert isinstance(step.state, Running)
-    return Reached(told(step.state, members.events(number - 1, step.state)), sends_of(number, step.sends))
+    return Reached(encode_observation(step.state, members.events(number - 1, step.state)), convert_sends(number, step.sends))
 
 
-def asked(cause: Cause) -> bytes:
+def encode_call(cause: Cause) -> bytes:
     """Encode the call that takes the same step in a program."""
     if isinstance(cause, system.Event) or isinstance(cause.body, Ask):
-        return step_of(event_of(cause))
-    return delivery_of(*delivered(cause))
+        return encode_event_call(convert_event(cause))
+    return encode_delivery_call(*convert_delivery(cause))
 
 
-def delivered(cause: system.Message) -> tuple[int, Sent]:
+def convert_delivery(cause: system.Message) -> tuple[int, Sent]:
     """Return the sender of a message, and the message."""
     assert isinstance(cause.body, Message)
-    [message] = sends_of(0, (cause,))
+    [message] = convert_sends(0, (cause,))
     return cause.body.from_, message
 
 
-def difference(
+def find_difference(
     number: int, before: bytes | None, cause: Cause | str, ours: Outcome, theirs: Outcome, history: tuple[Cause, ...] = ()
 ) -> Difference | None:
     """Return the difference between two outcomes, if there is one."""
     if ours == theirs:
         return None
-    one = _as_json(ours)
-    other = _as_json(theirs)
+    one = _convert_outcome(ours)
+    other = _convert_outcome(theirs)
     state = None if before is None else json.decode(before)
     if type(ours) is type(theirs):
-        fields = _differing(one, other)
+        fields = _find_differing_fields(one, other)
     else:  # One side has panicked or is not enabled, so comparing states would only add noise.
         fields = {PANIC, ENABLED} & {*one, *other}
-    return Difference(number, state, described(cause), one, other, tuple(sorted(fields)), tuple(map(described, history)))
+    return Difference(
+        number, state, describe_cause(cause), one, other, tuple(sorted(fields)), tuple(map(describe_cause, history))
+    )
 
 
-def described(cause: Cause | str) -> Any:
+def describe_cause(cause: Cause | str) -> Any:
     """Return a cause as JSON."""
     if isinstance(cause, str):
         return {"name": cause}
-    call = json.decode(asked(cause))
+    call = json.decode(encode_call(cause))
     return call.get("event") or call["message"]
 
 
-def _as_json(outcome: Outcome) -> Any:
+def _convert_outcome(outcome: Outcome) -> Any:
     match outcome:
         case Reached(situation, sends):
-            return {"sends": [_message(sent) for sent in sends], **json.decode(situation)}
+            return {"sends": [_convert_message(sent) for sent in sends], **json.decode(situation)}
         case Died(words):
             return {PANIC: words}
     return {ENABLED: False}
 
 
-def _message(message: Sent) -> Any:
-    return json.decode(delivery_of(0, message))["message"]
+def _convert_message(message: Sent) -> Any:
+    return json.decode(encode_delivery_call(0, message))["message"]
 
 
-def _differing(ours: Any, theirs: Any, path: str = "") -> set[str]:
+def _find_differing_fields(ours: Any, theirs: Any, path: str = "") -> set[str]:
     """Return the fields that differ, each as the path of names that leads to it."""
     if ours == theirs:
         return set()
     if isinstance(ours, dict) and isinstance(theirs, dict):
         inner = [(name, ours.get(name), theirs.get(name)) for name in {*ours, *theirs}]
-        return set().union(*[_differing(one, other, f"{path}.{name}" if path else name) for name, one, other in inner])
+        return set().union(
+            *[_find_differing_fields(one, other, f"{path}.{name}" if path else name) for name, one, other in inner]
+        )
     if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
-        return set().union(*[_differing(one, other, path) for one, other in zip(ours, theirs, strict=True)])
+        return set().union(*[_find_differing_fields(one, other, path) for one, other in zip(ours, theirs, strict=True)])
     return {path}

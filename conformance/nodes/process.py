@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.raft.trace.violation import shortened
 
 LINE_BYTES_MAX = 1 << 20
 READ_BYTES = 1 << 16
-WORDS_BYTES_MAX = 1 << 14
+STDERR_BYTES_MAX = 1 << 14
 STOP_S = 1.0
 
 
@@ -52,7 +52,7 @@ class Process:
         except OSError as problem:
             raise InvalidInput(where, None, f"the node cannot be started: {problem.strerror}") from problem
         self._stopping = weakref.finalize(self, _stop, self._child, Watchdog(self._child.pid), os.getpid())
-        self._stdin, self._stdout, self._stderr = [pipe.fileno() for pipe in _pipes(self._child)]
+        self._stdin, self._stdout, self._stderr = [pipe.fileno() for pipe in _get_pipes(self._child)]
         self._poll = select.poll()
         for pipe in (self._stdin, self._stdout, self._stderr):
             os.set_blocking(pipe, False)
@@ -61,10 +61,10 @@ class Process:
 
     def exchange(self, lines: Sequence[bytes]) -> list[bytes]:
         """Send these lines without waiting in between, and return the response to each."""
-        self._surplus += self._answers()
+        self._surplus += self._read_lines()
         if self._surplus or self._unread:
             unexpected = b"".join([*self._surplus, self._unread])
-            raise self.failed(f"sent unexpected output: {shown(unexpected)}")
+            raise self.build_error(f"sent unexpected output: {format_line(unexpected)}")
         responses: list[bytes] = []
         unsent = memoryview(b"".join([line + b"\n" for line in lines]))
         deadline = time.monotonic() + self._answer_s
@@ -74,13 +74,13 @@ class Process:
             left_s = deadline - time.monotonic()
             ready = self._poll.poll(max(0, left_s * 1000))
             if left_s <= 0 or not ready:
-                raise self.failed(f"did not respond within {self._answer_s:g} s")
+                raise self.build_error(f"did not respond within {self._answer_s:g} s")
             for pipe, _ in ready:
                 if pipe == self._stdin:
                     unsent = self._send(unsent)
                 elif pipe == self._stderr:
-                    self._hear()
-                elif arrived := self._answers():
+                    self._read_stderr()
+                elif arrived := self._read_lines():
                     responses += arrived
                     deadline = time.monotonic() + self._answer_s
         self._surplus = responses[len(lines) :]
@@ -90,12 +90,12 @@ class Process:
         """Close the program's input, and kill the program if it does not exit by itself."""
         self._stopping()
 
-    def failed(self, problem: str) -> InvalidInput:
+    def build_error(self, problem: str) -> InvalidInput:
         """Make the error: the problem and the end of standard error."""
         deadline = time.monotonic() + 0.1
-        while self._hear() and time.monotonic() < deadline:
+        while self._read_stderr() and time.monotonic() < deadline:
             pass
-        last_error = _last_line(self._words)
+        last_error = _pick_error_line(self._words)
         return InvalidInput(
             self._where, None, f"{self.called} {problem}" + (f"; standard error: {last_error}" if last_error else "")
         )
@@ -109,25 +109,25 @@ class Process:
             self._poll.unregister(self._stdin)
         return unsent
 
-    def _answers(self) -> list[bytes]:
+    def _read_lines(self) -> list[bytes]:
         """Return the complete lines that have arrived."""
         try:
             arrived = os.read(self._stdout, READ_BYTES)
         except BlockingIOError:
             return []
         if not arrived:
-            raise self.failed(self._how_it_ended())
+            raise self.build_error(self._describe_exit())
         *whole, rest = arrived.split(b"\n")
         self._unread += whole[0] if whole else rest
         if len(self._unread) > LINE_BYTES_MAX:
-            raise self.failed(f"sent a line of more than {LINE_BYTES_MAX:,} bytes")
+            raise self.build_error(f"sent a line of more than {LINE_BYTES_MAX:,} bytes")
         if not whole:
             return []
         lines = [bytes(self._unread), *whole[1:]]
         self._unread = bytearray(rest)
         return lines
 
-    def _hear(self) -> bool:
+    def _read_stderr(self) -> bool:
         """Read standard error, and keep its end. Returns whether there may be more."""
         try:
             chunk = os.read(self._stderr, READ_BYTES)
@@ -136,10 +136,10 @@ class Process:
         if not chunk:
             with suppress(KeyError):
                 self._poll.unregister(self._stderr)
-        self._words = (self._words + chunk)[-WORDS_BYTES_MAX:]
+        self._words = (self._words + chunk)[-STDERR_BYTES_MAX:]
         return bool(chunk)
 
-    def _how_it_ended(self) -> str:
+    def _describe_exit(self) -> str:
         try:
             code = self._child.wait(STOP_S)
         except subprocess.TimeoutExpired:
@@ -151,7 +151,7 @@ def _stop(child: subprocess.Popen[bytes], watchdog: Watchdog, starter: int) -> N
     """End the program and its watchdog. Does nothing in a process that was forked from the one that has started them."""
     if os.getpid() != starter:
         return
-    stdin, stdout, stderr = _pipes(child)
+    stdin, stdout, stderr = _get_pipes(child)
     stdin.close()
     with suppress(subprocess.TimeoutExpired):
         child.wait(STOP_S)
@@ -162,20 +162,20 @@ def _stop(child: subprocess.Popen[bytes], watchdog: Watchdog, starter: int) -> N
     watchdog.close()
 
 
-def _pipes(child: subprocess.Popen[bytes]) -> tuple[IO[bytes], IO[bytes], IO[bytes]]:
+def _get_pipes(child: subprocess.Popen[bytes]) -> tuple[IO[bytes], IO[bytes], IO[bytes]]:
     assert child.stdin is not None
     assert child.stdout is not None
     assert child.stderr is not None
     return child.stdin, child.stdout, child.stderr
 
 
-def _last_line(stderr: bytes) -> str:
+def _pick_error_line(stderr: bytes) -> str:
     """Return the message of a panic, or else the last line."""
     lines = [line for line in stderr.splitlines() if line.strip()]
     panics = [line for line in lines if line.startswith(b"panic: ")]
-    return shown((panics or lines or [b""])[-1])
+    return format_line((panics or lines or [b""])[-1])
 
 
-def shown(line: bytes | bytearray) -> str:
+def format_line(line: bytes | bytearray) -> str:
     """Format a line for people, shortened if it is long."""
     return shortened(bytes(line[:READ_BYTES]).decode(errors="replace").strip())

@@ -14,8 +14,8 @@ from hashlib import sha256
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.nodes.installed import CannotBeInstalled, fresh_folder, run_installer
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.nodes.installed import CannotBeInstalled, create_staging_folder, run_installer
+from kubeproof.conformance.run.cache import locate_cache_folder
 
 
 class Toolchain(NamedTuple):
@@ -28,19 +28,19 @@ class Toolchain(NamedTuple):
     build: Callable[[Path, Path], None]
 
 
-def _go_build(sources: Path, program: Path) -> None:
+def _build_with_go(sources: Path, program: Path) -> None:
     run_installer(["go", "build", "-mod=readonly", "-o", str(program), "."], sources)
 
 
-def _cargo_build(sources: Path, program: Path) -> None:
+def _build_with_cargo(sources: Path, program: Path) -> None:
     # By default cargo writes beside the sources, which may be in a read-only installation.
     target = Path(os.environ.get("CARGO_TARGET_DIR") or program.with_name("target")).absolute()
     run_installer(["cargo", "build", "--quiet", "--locked", "--target-dir", str(target)], sources)
     shutil.copy(target / "debug" / program.name, program)
 
 
-GO = Toolchain("Go 1.26", "https://go.dev", "go", ("*.go", "go.mod", "go.sum"), _go_build)
-RUST = Toolchain("Rust", "https://rustup.rs", "cargo", ("src/*.rs", "Cargo.toml", "Cargo.lock"), _cargo_build)
+GO = Toolchain("Go 1.26", "https://go.dev", "go", ("*.go", "go.mod", "go.sum"), _build_with_go)
+RUST = Toolchain("Rust", "https://rustup.rs", "cargo", ("src/*.rs", "Cargo.toml", "Cargo.lock"), _build_with_cargo)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,17 +55,17 @@ class Program:
     def sources(self) -> Path:
         return Path(__file__).with_name(self.folder)
 
-    def built(self) -> Path:
+    def locate_binary(self) -> Path:
         """Return the path of the program for these sources, whether it is built or not."""
         digest = sha256()
         for path in sorted(path for pattern in self.toolchain.files for path in self.sources.glob(pattern)):
             digest.update(path.read_bytes())
-        return cache_folder() / self.folder / digest.hexdigest()[:16] / self.name
+        return locate_cache_folder() / self.folder / digest.hexdigest()[:16] / self.name
 
     def is_built(self) -> bool:
-        return self.built().is_file()
+        return self.locate_binary().is_file()
 
-    def why_not_built(self) -> str | None:
+    def explain_not_built(self) -> str | None:
         """Explain how to build the program. Return None if it is built."""
         if self.is_built():
             return None
@@ -81,9 +81,9 @@ class Program:
             return
         if shutil.which(self.toolchain.command) is None:
             raise CannotBeInstalled(f"{self.toolchain.name} is not installed ({self.toolchain.page})")
-        with fresh_folder(self.built().parent) as fresh:
+        with create_staging_folder(self.locate_binary().parent) as fresh:
             self.toolchain.build(self.sources, fresh / self.name)
-            (fresh / self.name).replace(self.built())
+            (fresh / self.name).replace(self.locate_binary())
 
 
 ETCD = Program("etcd-raft", "etcd_raft_go", GO)

@@ -19,22 +19,22 @@ Observe = Callable[[Member], Observed]
 
 
 @dataclass(frozen=True, slots=True)
-class Observing:
+class PropertyLifter:
     """Converts properties of observations to properties of local states."""
 
     observe: Observe
 
-    def of_two(self, holds: Callable[[Observed, Observed], bool]) -> Callable[[Local, Local], bool]:
+    def lift_binary(self, holds: Callable[[Observed, Observed], bool]) -> Callable[[Local, Local], bool]:
         """Convert a property of two members. It holds if one of them has panicked."""
 
-        def of_any(one: Local, other: Local) -> bool:
+        def check(one: Local, other: Local) -> bool:
             if not (isinstance(one, Member) and isinstance(other, Member)):
                 return True
             return holds(self.observe(one), self.observe(other))
 
-        return of_any
+        return check
 
-    def of_one(self, holds: Callable[[Observed], bool]) -> Callable[[Local], bool]:
+    def lift_unary(self, holds: Callable[[Observed], bool]) -> Callable[[Local], bool]:
         """Convert a property of one member. It holds if the member has panicked."""
         return lambda state: not isinstance(state, Member) or holds(self.observe(state))
 
@@ -61,10 +61,10 @@ def state_machine_safety(one: Observed, other: Observed) -> bool:
 
 def leader_completeness(one: Observed, other: Observed) -> bool:
     """A leader has all entries that members of its term or an earlier one know to be committed."""
-    return _complete(one, other) and _complete(other, one)
+    return _has_committed_entries(one, other) and _has_committed_entries(other, one)
 
 
-def _complete(leader: Observed, member: Observed) -> bool:
+def _has_committed_entries(leader: Observed, member: Observed) -> bool:
     if leader.role is not Role.LEADER or member.term > leader.term:
         return True
     last = leader.log[-1].index if leader.log else 0
@@ -93,7 +93,7 @@ def next_index_above_match_index(leader: Observed) -> bool:
 
 # ---- all properties
 
-OF_STEPS = {
+STEP_PROPERTIES = {
     "term_never_falls": "A node's term never falls, over restarts either.",
     "votes_once": "A node votes once in a term, over restarts too.",
     "commit_index_never_falls": "The commit index falls at restarts only.",
@@ -104,14 +104,14 @@ OF_STEPS = {
 """The properties that member.py checks at each step."""
 
 
-def _keeps(property_id: str) -> Callable[[Local], bool]:
+def _make_step_invariant(property_id: str) -> Callable[[Local], bool]:
     return lambda state: not (isinstance(state, Member) and property_id in state.broken)
 
 
-def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...]:
+def list_invariants(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...]:
     """Return the invariants, except those named in `leaves_out`. Raises InvalidInput for an unknown name."""
-    observing = Observing(observe)
-    two = observing.of_two
+    observing = PropertyLifter(observe)
+    two = observing.lift_binary
     properties = (
         Property("no_panic", "No node panics.", lambda state: not isinstance(state, Panicked)),
         Property("election_safety", "No two members are leader in the same term.", two(election_safety), 2, ascending=True),
@@ -127,9 +127,9 @@ def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...
         Property(
             "next_index_above_match_index",
             "A leader never resends entries that a follower is known to have.",
-            observing.of_one(next_index_above_match_index),
+            observing.lift_unary(next_index_above_match_index),
         ),
-        *(Property(id_, sentence, _keeps(id_)) for id_, sentence in OF_STEPS.items()),
+        *(Property(id_, sentence, _make_step_invariant(id_)) for id_, sentence in STEP_PROPERTIES.items()),
     )
     known = [invariant.id for invariant in properties]
     if unknown := sorted(set(leaves_out) - set(known)):
@@ -137,33 +137,33 @@ def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...
     return tuple([invariant for invariant in properties if invariant.id not in leaves_out])
 
 
-def sometimes(observe: Observe, *, proposes: bool) -> tuple[Property, ...]:
+def list_witnesses(observe: Observe, *, proposes: bool) -> tuple[Property, ...]:
     """Return the conditions that a search must reach at least once: otherwise it proves nothing."""
 
-    def leads(state: Local) -> bool:
+    def is_leader(state: Local) -> bool:
         return isinstance(state, Member) and observe(state).role is Role.LEADER
 
-    def commits(state: Local) -> bool:
+    def has_committed_proposal(state: Local) -> bool:
         if not isinstance(state, Member):
             return False
         observed = observe(state)
         return any(entry.data and entry.index <= observed.commit_index for entry in observed.log[1:])
 
-    elected = Property("elected", "A leader is elected.", leads)
-    committed = Property("committed", "A proposal is committed.", commits)
+    elected = Property("elected", "A leader is elected.", is_leader)
+    committed = Property("committed", "A proposal is committed.", has_committed_proposal)
     return (elected, committed) if proposes else (elected,)
 
 
 # ---- recovery
 
 
-def can_commit(observe: Observe, without: tuple[str, ...]) -> Recoverable:
+def define_can_commit(observe: Observe, without: tuple[str, ...]) -> Recoverable:
     """Return the property that a leader of the latest term can commit its entries, by heartbeats and deliveries alone.
 
     It does not apply after a panic. Recovery uses no budget, so heartbeats must be unlimited.
     """
 
-    def appended(state: Local) -> bool:
+    def has_uncommitted_entry(state: Local) -> bool:
         """Return whether the member is leader, and has an uncommitted entry of its term."""
         if not isinstance(state, Member):
             return False
@@ -174,21 +174,27 @@ def can_commit(observe: Observe, without: tuple[str, ...]) -> Recoverable:
             and observed.log[-1].index > observed.commit_index
         )
 
-    def committed(state: Local) -> bool:
+    def has_committed_in_term(state: Local) -> bool:
         if not isinstance(state, Member):
             return False
         observed = observe(state)
         return any(entry.term == observed.term for entry in observed.log if entry.index <= observed.commit_index)
 
-    def of_newest(holds: Callable[[Local], bool]) -> Callable[..., bool]:
-        def of_all(*states: Local) -> bool:
+    def restrict_to_latest_term(holds: Callable[[Local], bool]) -> Callable[..., bool]:
+        def check(*states: Local) -> bool:
             members = [state for state in states if isinstance(state, Member)]
             latest = max((observe(member).term for member in members), default=0)
             return len(members) == len(states) and any(
                 holds(candidate) for candidate in members if observe(candidate).term == latest
             )
 
-        return of_all
+        return check
 
     sentence = "A leader can commit what it has appended."
-    return Recoverable("can_commit", sentence, of_newest(committed), of_newest(appended), without)
+    return Recoverable(
+        "can_commit",
+        sentence,
+        restrict_to_latest_term(has_committed_in_term),
+        restrict_to_latest_term(has_uncommitted_entry),
+        without,
+    )

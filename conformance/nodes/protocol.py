@@ -186,12 +186,12 @@ class Stepped(_Line):
         self.between = self.between or ()
 
 
-Answer = Greeting | Begun | Restored | Situation | Stepped
+Response = Greeting | Begun | Restored | Situation | Stepped
 
 
 # ---- JSON
 
 
-def encoded(value: object) -> bytes:
+def encode_canonically(value: object) -> bytes:
     """Encode a value in canonical JSON: equal values have equal bytes."""
     return json.encode(value, order="deterministic")

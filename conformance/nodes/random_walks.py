@@ -14,18 +14,27 @@ from random import Random
 from typing import Any, Protocol
 
 from kubeproof.conformance.explore import system
-from kubeproof.conformance.explore.walks import LIKINGS
+from kubeproof.conformance.explore.walks import WEIGHTS
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.conversation import OBSERVE, Conversation
 from kubeproof.conformance.nodes.options import BUDGETS
-from kubeproof.conformance.nodes.outcome import Cause, Died, Difference, Outcome, Reached, asked, difference, of_reference
+from kubeproof.conformance.nodes.outcome import (
+    Cause,
+    Died,
+    Difference,
+    Outcome,
+    Reached,
+    encode_call,
+    encode_reference_outcome,
+    find_difference,
+)
 from kubeproof.conformance.nodes.protocol import SENDS_MAX
-from kubeproof.conformance.nodes.translation import sent
+from kubeproof.conformance.nodes.translation import convert_sent
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import Members
-from kubeproof.conformance.systems.raft.model.model import Begun
-from kubeproof.conformance.systems.raft.model.prepare import prepared
+from kubeproof.conformance.systems.raft.model.model import PreparedMembers
+from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_state
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.impl.raft.types import Message
@@ -45,7 +54,7 @@ READS = 4
 ENDLESS = 10**6
 
 
-def unbounded(setup: Setup) -> Setup:
+def remove_bounds(setup: Setup) -> Setup:
     """Return the same setup without its bounds: every event that is possible at all is unlimited."""
     budgets: dict[str, Any] = {name: ENDLESS for name in BUDGETS if type(getattr(setup, name)) is int and getattr(setup, name)}
     return replace(setup, **budgets)
@@ -62,27 +71,27 @@ class RandomWalks:
     def run(self, steps: int, seed: int, limits: Limits) -> Difference | None:
         """Return the first difference within this many steps, shrunk."""
         random = Random(seed)
-        members = started(self.setup)
+        members = start_members(self.setup)
         with ExitStack() as processes:
-            pairs = [self._pair(processes, members, number) for number in self.setup.ids]
+            pairs = [self._start_pair(processes, members, number) for number in self.setup.ids]
             while self.taken < steps:
                 if (found := self._walk(pairs, random, min(LENGTH, steps - self.taken), limits)) is not None:
-                    return _shrunk(*found)
+                    return _shrink(*found)
         return None
 
-    def _pair(self, processes: ExitStack, members: Members, number: int) -> Pair:
-        conversation = self.child.anew()
+    def _start_pair(self, processes: ExitStack, members: Members, number: int) -> Pair:
+        conversation = self.child.start_conversation()
         processes.callback(conversation.end)
         return Pair(members, conversation, number)
 
     def _walk(self, pairs: Sequence[Pair], random: Random, steps: int, limits: Limits) -> tuple[Pair, Difference] | None:
         for pair in pairs:
-            if (found := pair.begin()) is not None:
+            if (found := pair.start()) is not None:
                 return pair, found
         cluster = WalkingCluster(self.setup, pairs, random)
         for _ in range(steps):
             limits.check()
-            number, cause = cluster.next()
+            number, cause = cluster.choose_step()
             self.taken += 1
             if (found := pairs[number - 1].take(cause)) is not None:
                 return pairs[number - 1], found
@@ -92,12 +101,12 @@ class RandomWalks:
         return None
 
 
-def started(setup: Setup) -> Members:
+def start_members(setup: Setup) -> Members:
     """Return the members in the states from which the setup starts."""
-    return Begun(setup, first=tuple(prepared(setup)[0]))
+    return PreparedMembers(setup, first=tuple(prepare_initial_state(setup)[0]))
 
 
-class Walking(Protocol):
+class WalkingMember(Protocol):
     """A member on a random path."""
 
     number: int
@@ -109,14 +118,14 @@ class Walking(Protocol):
 class WalkingCluster:
     """A cluster on a random path. Each path has random weights for the kinds of events, except those in `weights`."""
 
-    def __init__(self, setup: Setup, members: Sequence[Walking], random: Random, weights: Mapping[str, float] = {}) -> None:
+    def __init__(self, setup: Setup, members: Sequence[WalkingMember], random: Random, weights: Mapping[str, float] = {}) -> None:
         self._setup = setup
         self._members = members
         self._random = random
         self._weights = dict(weights)
         self.in_flight: list[system.Message] = []
 
-    def next(self) -> tuple[int, Cause]:
+    def choose_step(self) -> tuple[int, Cause]:
         """Choose the next cause, and the member that it concerns."""
         random = self._random
         while self.in_flight and random.random() < DELIVERED:
@@ -126,18 +135,18 @@ class WalkingCluster:
             is_lost = TWICE <= chance < TWICE + LOST
             if not is_lost and len(self.in_flight) < IN_FLIGHT_MAX:
                 return message.to + 1, message
-        choices = [(member.number, cause) for member in self._members for cause in self._own(member)]
-        weights = [self._weight(cause) for _, cause in choices]
+        choices = [(member.number, cause) for member in self._members for cause in self._generate_causes(member)]
+        weights = [self._draw_weight(cause) for _, cause in choices]
         return random.choices(choices, weights)[0]
 
-    def _own(self, member: Walking) -> Iterator[Cause]:
+    def _generate_causes(self, member: WalkingMember) -> Iterator[Cause]:
         yield from member.events()
         if self._setup.reads:
             yield system.Message(member.number - 1, Ask(self._random.randint(1, READS), again=True), synchronous=True)
 
-    def _weight(self, cause: Cause) -> float:
+    def _draw_weight(self, cause: Cause) -> float:
         name = cause.name if isinstance(cause, system.Event) else "read"
-        return self._weights.setdefault(name, self._random.choice(LIKINGS))
+        return self._weights.setdefault(name, self._random.choice(WEIGHTS))
 
 
 class Pair:
@@ -157,13 +166,13 @@ class Pair:
         """Whether the member takes no further steps."""
         return not isinstance(self._state, Running)
 
-    def begin(self) -> Difference | None:
+    def start(self) -> Difference | None:
         """Start the member in both implementations."""
         self.history = []
-        line, observation = self._conversation.ask([self._conversation.init(self.number), OBSERVE])
-        self._conversation.begun(line)
+        line, observation = self._conversation.exchange([self._conversation.encode_init(self.number), OBSERVE])
+        self._conversation.check_init_response(line)
         first = system.Step(self._members.initial()[self.number - 1])
-        return self._hold("init", first, Reached(self._conversation.told(observation), ()))
+        return self._advance_and_compare("init", first, Reached(self._conversation.decode_observation(observation), ()))
 
     def events(self) -> Iterator[system.Event]:
         """Yield the events of the member."""
@@ -180,11 +189,11 @@ class Pair:
         if len(step.sends) > SENDS_MAX:
             self._state = None
             return None
-        return self._hold(cause, step, self._theirs(cause))
+        return self._advance_and_compare(cause, step, self._step_program(cause))
 
-    def differs(self, history: Sequence[Cause]) -> Difference | None:
+    def replay(self, history: Sequence[Cause]) -> Difference | None:
         """Replay a history from the start, and return the difference that it leads to. Events not offered are skipped."""
-        found = self.begin()
+        found = self.start()
         for cause in history:
             if found is not None or self.has_ended:
                 break
@@ -192,23 +201,27 @@ class Pair:
                 found = self.take(cause)
         return found
 
-    def _theirs(self, cause: Cause) -> Outcome:
-        line, observation = self._conversation.ask([asked(cause), OBSERVE])
-        stepped = self._conversation.stepped(line)
+    def _step_program(self, cause: Cause) -> Outcome:
+        line, observation = self._conversation.exchange([encode_call(cause), OBSERVE])
+        stepped = self._conversation.decode_step_response(line)
         if stepped.panic is not None:
             return Died(stepped.panic)
-        return Reached(self._conversation.told(observation), tuple(map(sent, stepped.sends))) if stepped.enabled else None
+        return (
+            Reached(self._conversation.decode_observation(observation), tuple(map(convert_sent, stepped.sends)))
+            if stepped.enabled
+            else None
+        )
 
-    def _hold(self, cause: Cause | str, step: system.Step, theirs: Outcome) -> Difference | None:
-        ours = of_reference(self._members, self.number, step)
+    def _advance_and_compare(self, cause: Cause | str, step: system.Step, theirs: Outcome) -> Difference | None:
+        ours = encode_reference_outcome(self._members, self.number, step)
         before = self._told or None
         self._told = ours.told if isinstance(ours, Reached) else b""
         self._state = step.state
         self.sends = [message for message in step.sends if isinstance(message.body, Message)]
-        return difference(self.number, before, cause, ours, theirs, tuple(self.history))
+        return find_difference(self.number, before, cause, ours, theirs, tuple(self.history))
 
 
-def _shrunk(pair: Pair, found: Difference) -> Difference:
+def _shrink(pair: Pair, found: Difference) -> Difference:
     """Shrink the history: remove ever smaller parts, as long as the same fields differ."""
     history = tuple(pair.history)
     size = max(1, len(history) // 2)
@@ -216,7 +229,7 @@ def _shrunk(pair: Pair, found: Difference) -> Difference:
         at = 0
         while at < len(history):
             shorter = history[:at] + history[at + size :]
-            again = pair.differs(shorter)
+            again = pair.replay(shorter)
             if again is not None and again.fields == found.fields:
                 found = again
                 history = tuple(pair.history)

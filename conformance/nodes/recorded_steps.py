@@ -17,11 +17,11 @@ from zlib import crc32
 from msgspec import Raw, Struct, json
 
 from kubeproof.conformance.explore import system
-from kubeproof.conformance.nodes.encoding import decoded, encoded, event_of
-from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, of_reference
+from kubeproof.conformance.nodes.encoding import convert_event, decode_message, encode_message
+from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, encode_reference_outcome
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.raft.model.client import READ, Ask
 from kubeproof.conformance.systems.raft.model.member import Members
@@ -53,8 +53,8 @@ class Step(Struct, omit_defaults=True):
     def of(cls, cause: Cause, outcome: Outcome) -> Step:
         """Return the line for a cause and its outcome."""
         if isinstance(cause, system.Message) and isinstance(cause.body, Message):
-            return cls(message=Raw(encoded(cause.body).encode()), digest=digest(outcome))
-        event = event_of(cause)
+            return cls(message=Raw(encode_message(cause.body).encode()), digest=digest(outcome))
+        event = convert_event(cause)
         assert event.argument is None or isinstance(event.argument, int | str)
         return cls(event.name, event.argument, digest=digest(outcome))
 
@@ -76,7 +76,7 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     verdict = Verdict.HOLDS
     message = f"the reference takes {len(lines):,} steps as {header.library} does"
     try:
-        if difference := _first_difference(Members(Setup(**header.setup)), lines, limits):
+        if difference := _find_first_difference(Members(Setup(**header.setup)), lines, limits):
             verdict = Verdict.VIOLATED
             message = f"{difference} than in {header.library}; `kubeproof compare` names the fields"
     except LimitReached as limit:
@@ -85,10 +85,10 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     violated = SAME_STEPS if verdict is Verdict.VIOLATED else None
     details = CheckDetails(events=len(lines))
     result = Result(str(path), "check", verdict, violated, message, time.perf_counter() - started, details)
-    return about(result, SAME_STEPS)
+    return set_only_property(result, SAME_STEPS)
 
 
-def _first_difference(members: Members, lines: list[bytes], limits: Limits) -> str:
+def _find_first_difference(members: Members, lines: list[bytes], limits: Limits) -> str:
     initial = members.initial()
     number = 0
     state = None
@@ -100,8 +100,8 @@ def _first_difference(members: Members, lines: list[bytes], limits: Limits) -> s
             step: system.Step | None = system.Step(initial[number - 1])
         else:
             step = _take(members, number - 1, state, recorded)
-        if step is None or digest(of_reference(members, number, step)) != recorded.digest:
-            cause = recorded.event or decoded(bytes(recorded.message).decode()).type.name
+        if step is None or digest(encode_reference_outcome(members, number, step)) != recorded.digest:
+            cause = recorded.event or decode_message(bytes(recorded.message).decode()).type.name
             return f"line {line}: {cause} has another effect on member {number} in the reference"
         state = step.state
     return ""
@@ -109,9 +109,9 @@ def _first_difference(members: Members, lines: list[bytes], limits: Limits) -> s
 
 def _take(members: Members, component: int, state: system.Local, recorded: Step) -> system.Step | None:
     if not recorded.event:
-        return members.receive(component, state, system.Message(component, decoded(bytes(recorded.message).decode())))
+        return members.receive(component, state, system.Message(component, decode_message(bytes(recorded.message).decode())))
     if recorded.event == READ:
         return members.receive(component, state, system.Message(component, Ask(int(recorded.argument or 0), again=True)))
     offered = (candidate for candidate in members.events(component, state) if candidate.name == recorded.event)
-    event = next((candidate for candidate in offered if event_of(candidate).argument == recorded.argument), None)
+    event = next((candidate for candidate in offered if convert_event(candidate).argument == recorded.argument), None)
     return event and members.step(component, state, event)

@@ -15,25 +15,25 @@ from msgspec import json
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes import protocol
-from kubeproof.conformance.nodes.encoding import decoded, event_of, sends_of, told
+from kubeproof.conformance.nodes.encoding import convert_event, convert_sends, decode_message, encode_observation
 from kubeproof.conformance.nodes.node import Answer, Event, Observed, Panic, Sent, State
-from kubeproof.conformance.nodes.translation import observed
+from kubeproof.conformance.nodes.translation import convert_observation
 from kubeproof.conformance.systems.raft.model.member import CUT_OFF, RECONNECT, STOP, Members
-from kubeproof.conformance.systems.raft.model.prepare import prepared
+from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_state
 from kubeproof.conformance.systems.raft.model.setup import EXPLORED_APPLICATION_BUGS, Setup
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running
 from kubeproof.impl.raft.bugs import KNOWN_BUGS
 
-OF_THE_WORLD = (STOP, CUT_OFF, RECONNECT)
+ENVIRONMENT_EVENTS = (STOP, CUT_OFF, RECONNECT)
 """Events that the environment causes, which are no steps of the node itself."""
 
 
-def reference_options() -> dict[str, protocol.Option]:
+def list_reference_options() -> dict[str, protocol.Option]:
     """Return the options with their defaults: the settings of a setup, and a switch for each bug."""
-    return {**_settings(), **dict.fromkeys((*KNOWN_BUGS, *EXPLORED_APPLICATION_BUGS), False)}
+    return {**_collect_defaults(), **dict.fromkeys((*KNOWN_BUGS, *EXPLORED_APPLICATION_BUGS), False)}
 
 
-def _settings() -> dict[str, int]:
+def _collect_defaults() -> dict[str, int]:
     return {field.name: field.default for field in fields(Setup) if isinstance(field.default, int) and field.name != "members"}
 
 
@@ -43,7 +43,7 @@ class Reference:
     name = "impl/raft"
 
     def __init__(self, members: int, options: Mapping[str, protocol.Option]) -> None:
-        known = _settings()
+        known = _collect_defaults()
         sizes: dict[str, Any] = {name: value for name, value in options.items() if name in known}
         bugs = [name for name, value in options.items() if name not in known and value]
         self._setup = Setup(members=members, **sizes, bugs=bugs)
@@ -51,7 +51,7 @@ class Reference:
 
     @cached_property
     def _first(self) -> tuple[system.Local, ...]:
-        return tuple(prepared(self._setup)[0])
+        return tuple(prepare_initial_state(self._setup)[0])
 
     def initial(self, number: int) -> State:
         """Return the state of a member that has just started, or at the end of a prepared path."""
@@ -59,34 +59,36 @@ class Reference:
 
     def events(self, number: int, state: State) -> Iterator[Event]:
         """Yield the events that the node offers in this state."""
-        return (event_of(event) for event in self._events(number, state))
+        return (convert_event(event) for event in self._generate_own_events(number, state))
 
     def step(self, number: int, state: State, event: Event) -> Answer | None:
         """Take one of these events."""
-        [chosen] = [offered for offered in self._events(number, state) if event_of(offered) == event]
-        return _answer(number, self._members.step(number - 1, state, chosen))
+        [chosen] = [offered for offered in self._generate_own_events(number, state) if convert_event(offered) == event]
+        return _convert_step(number, self._members.step(number - 1, state, chosen))
 
     def receive(self, number: int, state: State, sender: int, message: Sent) -> Answer | None:  # noqa: ARG002 (the body tells)
         """Deliver a message."""
         assert isinstance(message.body, str)
-        return _answer(number, self._members.receive(number - 1, state, system.Message(number - 1, decoded(message.body))))
+        return _convert_step(
+            number, self._members.receive(number - 1, state, system.Message(number - 1, decode_message(message.body)))
+        )
 
     def observe(self, number: int, state: State) -> Observed:  # noqa: ARG002 (the state tells)
         """Convert a state to an observation."""
-        return observed(json.decode(told(_running(state), ()), type=protocol.Situation))
+        return convert_observation(json.decode(encode_observation(_cast_running(state), ()), type=protocol.Situation))
 
-    def _events(self, number: int, state: State) -> Iterator[system.Event]:
-        return (event for event in self._members.events(number - 1, state) if event.name not in OF_THE_WORLD)
+    def _generate_own_events(self, number: int, state: State) -> Iterator[system.Event]:
+        return (event for event in self._members.events(number - 1, state) if event.name not in ENVIRONMENT_EVENTS)
 
 
-def _answer(number: int, step: system.Step | None) -> Answer | None:
+def _convert_step(number: int, step: system.Step | None) -> Answer | None:
     if step is None:
         return None
     if isinstance(step.state, Panicked):
         raise Panic(step.state.reason)
-    return Answer(step.state, sends_of(number, step.sends))
+    return Answer(step.state, convert_sends(number, step.sends))
 
 
-def _running(state: State) -> Running:
+def _cast_running(state: State) -> Running:
     assert isinstance(state, Running)
     return state

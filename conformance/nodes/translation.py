@@ -17,12 +17,12 @@ _situations = json.Decoder(protocol.Situation)
 
 
 @lru_cache(maxsize=4096)
-def situation(response: bytes) -> protocol.Situation:
+def decode_situation(response: bytes) -> protocol.Situation:
     """Decode a response to `observe`."""
     return _situations.decode(response)
 
 
-def observed(observation: protocol.Observation) -> Observed:
+def convert_observation(observation: protocol.Observation) -> Observed:
     """Convert an observation."""
     return Observed(
         Role(observation.role),
@@ -35,21 +35,21 @@ def observed(observation: protocol.Observation) -> Observed:
     )
 
 
-def sent(message: protocol.Message) -> Sent:
+def convert_sent(message: protocol.Message) -> Sent:
     """Convert a message that a node has sent."""
-    return Sent(message.to, message.type, protocol.encoded(message.body).decode(), message.term, message.acknowledges)
+    return Sent(message.to, message.type, protocol.encode_canonically(message.body).decode(), message.term, message.acknowledges)
 
 
-def step_of(event: Event) -> bytes:
+def encode_event_call(event: Event) -> bytes:
     """Encode the call for an event."""
     argument = event.argument
     assert argument is None or isinstance(argument, int | str)
-    return protocol.encoded(protocol.Step(event=protocol.Event(event.name, argument)))
+    return protocol.encode_canonically(protocol.Step(event=protocol.Event(event.name, argument)))
 
 
-def delivery_of(sender: int, message: Sent) -> bytes:
+def encode_delivery_call(sender: int, message: Sent) -> bytes:
     """Encode the call for a message."""
     assert isinstance(message.body, str)
     body = None if message.body == "null" else Raw(message.body.encode())
     delivered = protocol.Message(message.to, message.type, body, message.term, message.acknowledges)
-    return protocol.encoded(protocol.Step(sender=sender, message=delivered))
+    return protocol.encode_canonically(protocol.Step(sender=sender, message=delivered))

@@ -14,7 +14,7 @@ import yaml
 
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.properties import GROUP_ID
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.verdict import InvalidInput
 
 OPTION = "--accept"
@@ -33,7 +33,7 @@ def accept(file: str, groups: Iterable[str]) -> None:
             text = source.read()
         for group in new:
             before = yaml.safe_load(text)
-            text = with_group(text, group)
+            text = insert_group(text, group)
             accepted = before.get(KEY) or []
             if isinstance(accepted, str):
                 accepted = [accepted]
@@ -42,11 +42,11 @@ def accept(file: str, groups: Iterable[str]) -> None:
     except (yaml.YAMLError, ValueError):
         raise InvalidInput(file, None, f"cannot change this file safely: add {', '.join(new)} to its list `{KEY}`") from None
     if new:
-        with replacing(file, OPTION) as target:
+        with write_atomically(file, OPTION) as target:
             target.write(text.encode())
 
 
-def with_group(text: str, group: str) -> str:
+def insert_group(text: str, group: str) -> str:
     """Return the text of a plan with a group appended to `accept`, in whichever form the plan has that key."""
     root = yaml.compose(text, yaml.SafeLoader)
     assert isinstance(root, yaml.MappingNode)  # the plan has been read
@@ -55,24 +55,24 @@ def with_group(text: str, group: str) -> str:
     item = f'"{group}"' if root.flow_style else group  # a plan in JSON stays JSON
     if key is None or value is None:
         if root.flow_style:
-            return _inserted(text, root.start_mark.index + 1, f'"{KEY}": [{item}], ')
+            return _insert(text, root.start_mark.index + 1, f'"{KEY}": [{item}], ')
         end = root.end_mark.index
         indent = " " * root.value[0][0].start_mark.column
         start = "" if text[:end].endswith("\n") else newline
-        return _inserted(text, end, f"{start}{indent}{KEY}:{newline}{indent}- {item}{newline}")
+        return _insert(text, end, f"{start}{indent}{KEY}:{newline}{indent}- {item}{newline}")
     if not isinstance(value, yaml.SequenceNode):  # It is null, or one group without a list.
         if GROUP_ID.fullmatch(value.value):
             item = f"{text[value.start_mark.index : value.end_mark.index]}, {item}"
         return f"{text[: value.start_mark.index]}{'' if value.value else ' '}[{item}]{text[value.end_mark.index :]}"
     if not value.value:
-        return _inserted(text, value.start_mark.index + 1, item)
+        return _insert(text, value.start_mark.index + 1, item)
     last = value.value[-1].end_mark.index
     if value.flow_style:
-        return _inserted(text, last, f", {item}")
+        return _insert(text, last, f", {item}")
     line_end = last + len(re.split(r"\r?\n", text[last:], maxsplit=1)[0])
     dash = re.findall(r"^ *- ", text[:last], re.MULTILINE)[-1]
-    return _inserted(text, line_end, f"{newline}{dash}{item}")
+    return _insert(text, line_end, f"{newline}{dash}{item}")
 
 
-def _inserted(text: str, index: int, new: str) -> str:
+def _insert(text: str, index: int, new: str) -> str:
     return text[:index] + new + text[index:]

@@ -28,15 +28,15 @@ from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.operators.oracles import Finding, happened, request_of
+from kubeproof.conformance.operators.oracles import Finding, format_denied_request, list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.names import similar
-from kubeproof.conformance.run.unfinished import Unfinished, program_digest, stamp_of
+from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.unfinished import Unfinished, hash_input, hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.processes import Processes
 
 REPLAY_PATIENCE = 4
@@ -61,7 +61,7 @@ def is_starved(record: Record) -> bool:
     return any(re.search("leader ?election lost", text) for text in (record.ending.message, *lines))
 
 
-def tests_per_processor(samples: Sequence[Record]) -> int:
+def estimate_tests_per_processor(samples: Sequence[Record]) -> int:
     """Estimate from the fault-free runs how many concurrent tests keep one processor busy.
 
     Idle time counts twice, since a restarted operator waits for its timers again. Neither figure grows with the machine's load.
@@ -102,7 +102,7 @@ class Campaign(ABC):
         self._limits = limits
         self._tester = tester
         self._seeds = count(1)
-        self._kept: Unfinished[Pass] = Unfinished(self._identity(), Pass)
+        self._kept: Unfinished[Pass] = Unfinished(self._make_resume_key(), Pass)
         if not options.resume:
             self._kept.forget()
 
@@ -111,14 +111,14 @@ class Campaign(ABC):
         """How many tests run at a time on this machine."""
         if self.probe and self.probe.fixed_ports:
             return 1
-        return self.options.jobs or tests_per_processor(self.samples) * available_processors()
+        return self.options.jobs or estimate_tests_per_processor(self.samples) * available_processors()
 
     def run(self) -> None:
         """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
         by_order = self._learn()
-        self._settle()
+        self._run_until_decided()
         findings: list[Finding] = []
-        for entry in self.ledger.having(Status.CONFIRMED):
+        for entry in self.ledger.list_with_status(Status.CONFIRMED):
             if entry.failure:
                 findings += entry.failure.findings
         if any(map(self._spoils_tests, findings)):
@@ -128,11 +128,11 @@ class Campaign(ABC):
         elif not (self.options.replay or "").startswith(NO_FAULT):
             self._test(self._list_cases(by_order))
             if self.options.has_pairs:
-                self._test(self._pairs())
+                self._test(self._list_pairs())
         self._kept.forget()
 
     @abstractmethod
-    def replay_words(self, case: Case) -> list[str]:
+    def build_replay_command(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
 
     def list_doubts(self) -> list[Finding]:
@@ -142,7 +142,7 @@ class Campaign(ABC):
     # ---- oracles
 
     @abstractmethod
-    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+    def _check_outcome(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         """Apply the oracles. Return the findings that are not accepted, and the summary to keep if there are none."""
 
     @abstractmethod
@@ -152,20 +152,20 @@ class Campaign(ABC):
     def _relearn(self) -> None:  # noqa: B027
         """Learn from the samples what the oracles compare each test with, if they need that."""
 
-    def _control(self) -> Task | None:
+    def _plan_control_run(self) -> Task | None:
         """Return a further fault-free run that the oracles need now as a control, if any."""
         return None
 
-    def _controlled_by(self, outcome: Outcome) -> None:
+    def _handle_control_run(self, outcome: Outcome) -> None:
         """Use the outcome of a control run."""
-        self._without_fault(outcome)
+        self._handle_fault_free_run(outcome)
 
-    def _without_fault(self, outcome: Outcome) -> None:
+    def _handle_fault_free_run(self, outcome: Outcome) -> None:
         """Use a run in which no fault has happened."""
-        findings, _ = self._checked(outcome)
+        findings, _ = self._check_outcome(outcome)
         if findings:
             entry = self.ledger.entries[Case((), outcome.record.test.order)]
-            self.ledger.failed(entry, Failure(outcome.record, outcome.broken, findings))
+            self.ledger.mark_failed(entry, Failure(outcome.record, outcome.broken, findings))
 
     # ---- without faults
 
@@ -173,11 +173,11 @@ class Campaign(ABC):
         """Run the operator alone to learn how it starts, then the whole plan in each order."""
         self._show(f"starting {self.operator.title}")
         self._tester.prepare()
-        [probed] = self._usable_outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
+        [probed] = self._run_fault_free([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
         self.probe = probed.record
         self._show("running the plan without faults")
-        tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in self.orders]
-        outcomes = sorted(self._usable_outcomes(tasks), key=lambda run: ORDERS.index(run.record.test.order))
+        tasks = [self._make_task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in self.orders]
+        outcomes = sorted(self._run_fault_free(tasks), key=lambda run: ORDERS.index(run.record.test.order))
         self.samples = [run.record for run in outcomes]
         # A timer that has barely fired in time here may be too late in a test.
         self.patience_s = max(self.patience_s, *(round(1.5 * sample.longest_silence_s) for sample in self.samples))
@@ -189,25 +189,26 @@ class Campaign(ABC):
                 self._decide(entry, outcome, is_replay=False)
         return {order: [sample for sample in self.samples if sample.test.order == order] for order in self.orders}
 
-    def _usable_outcomes(self, tasks: Sequence[Task], jobs: int | None = None) -> Iterator[Outcome]:
+    def _run_fault_free(self, tasks: Sequence[Task], jobs: int | None = None) -> Iterator[Outcome]:
         """Yield the outcomes of fault-free runs, repeating those that a busy machine has starved. Raises InvalidInput."""
         for tries in range(1, TRIES + 1):
             starved = set()
-            for outcome in self._outcomes(tasks, jobs):
+            for outcome in self._run_tasks(tasks, jobs):
                 if is_starved(outcome.record) and tries < TRIES:
                     starved.add(outcome.record.test)
                 else:
-                    yield self._usable(outcome)
+                    yield self._require_usable(outcome)
             if not (tasks := [task for task in tasks if task.test in starved]):
                 return
 
-    def _usable(self, outcome: Outcome) -> Outcome:
+    def _require_usable(self, outcome: Outcome) -> Outcome:
         """Return the outcome of a fault-free run, or raise InvalidInput if it could not get through the plan."""
         reason, step, message, _ = outcome.record.ending
         if reason in ("completed", "unexpected-state"):
             return outcome
         if outcome.record.denied:
-            message = f"RBAC denies the operator to {listed(sorted({*map(request_of, outcome.record.denied)}))}; {message}"
+            denied = join_with_and(sorted({*map(format_denied_request, outcome.record.denied)}))
+            message = f"RBAC denies the operator to {denied}; {message}"
         line = self.plan.lines[step - 1] if step else None
         raise InvalidInput(self.plan.file, line, f"without any fault, {message}")
 
@@ -215,19 +216,19 @@ class Campaign(ABC):
 
     def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
         """Return the tests with one fault, derived from the fault-free runs."""
-        from kubeproof.conformance.operators.harness.faults import single_faults
+        from kubeproof.conformance.operators.harness.faults import list_single_faults
 
-        return [Case((fault,), order) for order in by_order for fault in single_faults(self.operator, by_order[order])]
+        return [Case((fault,), order) for order in by_order for fault in list_single_faults(self.operator, by_order[order])]
 
     def _test(self, cases: Sequence[Case]) -> None:
         self.applicable += cases
-        for entry in self.ledger.add(self._selected(cases)):
+        for entry in self.ledger.add(self._select_cases(cases)):
             if self.options.resume and (passed := self._kept.get(str(entry.case))):
-                self.ledger.passed(entry, passed)
+                self.ledger.mark_passed(entry, passed)
                 self.resumed += 1
-        self._settle()
+        self._run_until_decided()
 
-    def _selected(self, cases: Sequence[Case]) -> list[Case]:
+    def _select_cases(self, cases: Sequence[Case]) -> list[Case]:
         """Return the cases that `--only` or `--replay` selects, by default all. Raises InvalidInput."""
         only = self.options.only
         replay = self.options.replay
@@ -242,32 +243,32 @@ class Campaign(ABC):
             if is_single:  # A pair is derived from the test of its first fault, so "A + B (order)" selects "A (order)" here.
                 name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", name, count=1, flags=re.DOTALL)
             found = [case for case in cases if str(case) == name]
-            problem = f"no such fault applies to this operator and plan: {name!r}{similar(name, map(str, cases))}"
+            problem = f"no such fault applies to this operator and plan: {name!r}{suggest_similar(name, map(str, cases))}"
         if not found and (is_single or replay):
             raise InvalidInput("--only" if only else "--replay", None, problem)
         return found
 
-    def _pairs(self) -> list[Case]:
+    def _list_pairs(self) -> list[Case]:
         """Return the pairs whose first fault the operator withstands, those with the fewest writes in between first."""
         pairs = []
-        for entry in self.ledger.having(Status.PASSED):
+        for entry in self.ledger.list_with_status(Status.PASSED):
             if entry.passed:
                 for distance, fault in entry.passed.followers:
                     pairs.append((distance, Case((*entry.case.faults, fault), entry.case.order)))
         return [case for _, case in sorted(pairs, key=lambda pair: pair[0])]
 
-    def _settle(self) -> None:
+    def _run_until_decided(self) -> None:
         """Run tests until each is decided. A result can add tasks after the workers have drained the queue, hence the loop."""
         running: dict[int, tuple[Entry | None, bool]] = {}
 
-        def tasks() -> Iterator[Task]:
+        def generate_tasks() -> Iterator[Task]:
             while True:
-                task = self._control()
+                task = self._plan_control_run()
                 entry = None if task else self.ledger.take()
                 if entry:
                     # The last try is patient, since the write at the point may follow a slow timer of an earlier step.
                     is_patient = entry.status is Status.FAILED or entry.tries >= TRIES - 1
-                    task = self._task(entry.case, is_patient=is_patient, is_retry=entry.tries > 0)
+                    task = self._make_task(entry.case, is_patient=is_patient, is_retry=entry.tries > 0)
                 if task is None:
                     return
                 running[task.test.seed] = entry, bool(entry and entry.status is Status.FAILED)
@@ -276,17 +277,17 @@ class Campaign(ABC):
         has_run = True
         while has_run:
             has_run = False
-            for outcome in self._outcomes(tasks()):
+            for outcome in self._run_tasks(generate_tasks()):
                 has_run = True
                 entry, is_replay = running.pop(outcome.record.test.seed)
                 if entry:
                     entry.is_running = False
                     self._decide(entry, outcome, is_replay=is_replay)
                 else:
-                    self._controlled_by(outcome)
-                self._show(self._progress())
+                    self._handle_control_run(outcome)
+                self._show(self._describe_progress())
 
-    def _task(self, case: Case, *, is_patient: bool = False, is_retry: bool = False) -> Task:
+    def _make_task(self, case: Case, *, is_patient: bool = False, is_retry: bool = False) -> Task:
         assert self.probe
         patience_s = self.patience_s * (REPLAY_PATIENCE if is_patient else 1)
         # After a lost response the state is the expected one although the retry, which may do harm, is still to come.
@@ -300,30 +301,30 @@ class Campaign(ABC):
     def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
         """Enter the outcome of a test in the ledger, as passed, failed, or to be tried again."""
         record = outcome.record
-        is_reached = happened(record) == entry.case.faults and not is_starved(record)
-        if not happened(record) and entry.case.faults:
-            self._without_fault(outcome)
+        is_reached = list_triggered_faults(record) == entry.case.faults and not is_starved(record)
+        if not list_triggered_faults(record) and entry.case.faults:
+            self._handle_fault_free_run(outcome)
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
-        findings, passed = self._checked(outcome) if is_reached else ([], Pass())
+        findings, passed = self._check_outcome(outcome) if is_reached else ([], Pass())
         reason = record.ending.reason
         # A known problem may end a test early. But an unexpected state leaves the later steps untested.
         is_excused = bool(passed.accepted or passed.hazards) and reason != "unexpected-state"
         is_pass = is_reached and (reason == "completed" or is_excused)
         if is_replay:
-            self.ledger.replayed(entry)
+            self.ledger.mark_replayed(entry)
         if findings:
-            self.ledger.failed(entry, Failure(record, outcome.broken, findings), is_replay=is_replay)
+            self.ledger.mark_failed(entry, Failure(record, outcome.broken, findings), is_replay=is_replay)
         elif is_replay and is_pass and self._was_impatient(entry, record):
             note = f"some faults delay {self.operator.title}'s recovery by more than {self.patience_s:g} s"
             self._pass(entry, passed._replace(notes=[*passed.notes, note]))
         elif not is_replay and is_pass:
             self._pass(entry, passed)
         elif not is_replay:
-            self.ledger.undecided(entry)
-            self._of_first_fault(outcome)
+            self.ledger.mark_undecided(entry)
+            self._blame_first_fault(outcome)
 
     def _pass(self, entry: Entry, passed: Pass) -> None:
-        self.ledger.passed(entry, passed)
+        self.ledger.mark_passed(entry, passed)
         self._kept.add(str(entry.case), passed)
 
     def _was_impatient(self, entry: Entry, replay: Record) -> bool:
@@ -334,43 +335,42 @@ class Campaign(ABC):
         has_timed_out = has_only_waited or entry.failure.record.ending.reason == "unexpected-state"
         return has_timed_out and replay.longest_silence_s > self.patience_s
 
-    def _of_first_fault(self, outcome: Outcome) -> None:
+    def _blame_first_fault(self, outcome: Outcome) -> None:
         """Record the failure of a pair that has ended before its second fault: the first one fails only sometimes."""
-        case = Case(happened(outcome.record), outcome.record.test.order)
+        case = Case(list_triggered_faults(outcome.record), outcome.record.test.order)
         if not case.faults or case not in self.ledger.entries:
             return
-        findings, _ = self._checked(outcome)
+        findings, _ = self._check_outcome(outcome)
         if findings:
-            self.ledger.failed(self.ledger.entries[case], Failure(outcome.record, outcome.broken, findings))
+            self.ledger.mark_failed(self.ledger.entries[case], Failure(outcome.record, outcome.broken, findings))
 
     # ---- workers
 
-    def _outcomes(self, tasks: Iterable[Task], jobs: int | None = None) -> Iterator[Outcome]:
+    def _run_tasks(self, tasks: Iterable[Task], jobs: int | None = None) -> Iterator[Outcome]:
         """Run tasks and yield their outcomes. Even a single one runs in another process, so that a limit can end it."""
         is_local = jobs or (self.probe and self.probe.fixed_ports)
         executor = (None if is_local else self.options.cluster) or Processes(jobs or self.jobs)
-        for outcome in executor.over(self._tester, tasks, self._limits.check):
+        for outcome in executor.map_unordered(self._tester, tasks, self._limits.check):
             self.runs += 1
             self.checked_rules |= outcome.record.checked_rules
             self.unchecked_rules |= outcome.record.unchecked_rules
             self.processor_s += outcome.record.processor_s
             yield outcome
 
-    def _identity(self) -> object:
+    def _make_resume_key(self) -> object:
         """Return the known inputs of the campaign. Saved results are reused only if these are unchanged."""
         program, *arguments = self.operator.command
         files = [Path(word) for word in (shutil.which(program) or program, *arguments)]
-        stamps = [stamp_of(file) for file in files if os.path.isfile(file)]
+        stamps = [hash_input(file) for file in files if os.path.isfile(file)]
         options = self.options.faults, self.options.patience_s, self.options.only, self.options.replay
-        return "operator", program_digest(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options, stamps
+        return "operator", hash_program(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options, stamps
 
-    def _progress(self) -> str:
-        left = len(self.ledger.having(Status.WAITING))
-        groups = len(self.ledger.groups())
+    def _describe_progress(self) -> str:
+        left = len(self.ledger.list_with_status(Status.WAITING))
+        groups = len(self.ledger.group_failures())
         total = len(self.ledger.entries)
-        return (
-            f"{total - left:,} of {counted(total, 'test')}, {counted(groups, 'group')} of failures{'' if left else ', replaying'}"
-        )
+        phase = "" if left else ", replaying"
+        return f"{total - left:,} of {format_count(total, 'test')}, {format_count(groups, 'group')} of failures{phase}"
 
     def _show(self, text: str) -> None:
         if self.options.progress:

@@ -1,8 +1,9 @@
 """Turns the failed tests of an operator campaign into explanations for the report.
 
-One bug usually fails dozens of tests. The ledger has already grouped those with the same effect, and `by_cause` clusters the
-groups that probably share a root cause. `explained` then presents a group by its simplest test: the fault in words, a timeline
-of the writes around it, a diff against the fault-free state, and an excerpt of the operator's log. result.py calls both.
+One bug usually fails dozens of tests. The ledger has already grouped those with the same effect, and `cluster_by_cause`
+clusters the groups that probably share a root cause. `explain_group` then presents a group by its simplest test: the fault in
+words, a timeline of the writes around it, a diff against the fault-free state, and an excerpt of the operator's log.
+result.py calls both.
 """
 
 from __future__ import annotations
@@ -17,12 +18,12 @@ from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
-from kubeproof.conformance.operators.oracles import request_of, value_of
-from kubeproof.conformance.operators.states import shown
+from kubeproof.conformance.operators.oracles import format_denied_request, format_difference_value
+from kubeproof.conformance.operators.states import format_field_path
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
 from kubeproof.conformance.run.verdict import Verdict, shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Concealer
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, of_change, sentence
+from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change, join_with_and
 
 EVENTS_MAX = 400
 """The most events that are shown of a test. A hot loop has thousands."""
@@ -30,11 +31,15 @@ LOG_LINES = 12
 DIFF_LINES_MAX = 200
 
 
-def by_cause(groups: Iterable[Sequence[Entry]]) -> list[list[Sequence[Entry]]]:
+def cluster_by_cause(groups: Iterable[Sequence[Entry]]) -> list[list[Sequence[Entry]]]:
     """Cluster the groups that probably have the same cause. In each cluster, that with the simplest fault comes first."""
     clusters: list[list[Sequence[Entry]]] = []
     for members in groups:
-        related = [cluster for cluster in clusters if any(_are_related(simplest(members), simplest(other)) for other in cluster)]
+        related = [
+            cluster
+            for cluster in clusters
+            if any(_are_related(find_simplest(members), find_simplest(other)) for other in cluster)
+        ]
         # This group connects all related clusters, so they are merged into the first.
         clusters = [cluster for cluster in clusters if cluster not in related[1:]]
         if related:
@@ -52,24 +57,24 @@ def _are_related(one: Entry, other: Entry) -> bool:
     second = other.failure.findings[0]
     if first.property == second.property and (first.signature <= second.signature or second.signature <= first.signature):
         return True
-    sorts = [[*map(_sort_of, entry.case.faults)] for entry in (one, other)]
+    sorts = [[*map(_classify_fault, entry.case.faults)] for entry in (one, other)]
     return bool(sorts[0]) and all(sorts[0]) and sorts[0] == sorts[1]
 
 
-def _sort_of(fault: Fault) -> tuple[str, ...]:
+def _classify_fault(fault: Fault) -> tuple[str, ...]:
     """Return the kind of a fault and what it hits, or () if it hits the whole operator."""
     if fault.point:
         return fault.kind, fault.point.verb, fault.point.resource
     return (fault.kind, fault.resource) if fault.resource else ()
 
 
-def explained(members: Sequence[Entry], replay: str) -> FailureGroup:
+def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
     """Explain the tests that have one effect. `replay` is the command that repeats the simplest of them."""
-    first = simplest(members)
+    first = find_simplest(members)
     assert first.failure
     record, _, (finding, *others) = first.failure
     differences = next((candidate.differences for candidate in (finding, *others) if candidate.differences), ())
-    events = [*timeline(record)]
+    events = [*merge_timeline(record)]
     if finding.step is not None and finding.differences:  # What follows a wrong state does not explain it.
         events = [event for event in events if event.step <= finding.step]
     start = next((number for number, event in enumerate(events) if event.kind == "fault"), 0)
@@ -86,30 +91,31 @@ def explained(members: Sequence[Entry], replay: str) -> FailureGroup:
         faults=[str(entry.case) for entry in (first, *(member for member in members if member is not first))],
         kinds=[*dict.fromkeys(member.case.kinds for member in members)],
         writes=[
-            event.text for event in _around_fault([event for event in events if event.kind not in ("log", "stub", "cluster")])
+            event.text
+            for event in _trim_around_fault([event for event in events if event.kind not in ("log", "stub", "cluster")])
         ],
-        diff=[*diff(differences)][:DIFF_LINES_MAX],
+        diff=[*format_diff(differences)][:DIFF_LINES_MAX],
         also=[other.effect for other in others],
-        denied=sorted({*map(request_of, record.denied)}),
+        denied=sorted({*map(format_denied_request, record.denied)}),
         log=log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
-        timeline=[*_around_fault(events)],
+        timeline=[*_trim_around_fault(events)],
         replay=replay,
     )
 
 
-def simplest(members: Sequence[Entry]) -> Entry:
+def find_simplest(members: Sequence[Entry]) -> Entry:
     """Return the first test of a group whose failure has recurred, or else its first test."""
     return next((member for member in members if member.status is Status.CONFIRMED), members[0])
 
 
-def timeline(record: Record) -> Iterator[CampaignEvent]:
+def merge_timeline(record: Record) -> Iterator[CampaignEvent]:
     """Return all writes, steps, faults and log lines in order. The user's writes appear only as steps."""
     entries = ((entry.position, 0, CampaignEvent(entry.step, entry.kind, shortened(entry.text))) for entry in record.timeline)
     writes = ((position, 1, describe_write(write, record)) for position, write in enumerate(record.writes) if write.actor != USER)
     return (event for _, _, event in merge(entries, writes, key=lambda item: item[:2]))
 
 
-def diff(differences: Iterable[Difference]) -> Iterator[str]:
+def format_diff(differences: Iterable[Difference]) -> Iterator[str]:
     """Yield the lines of a diff, with `-` for the fault-free runs and `+` for the test."""
     for name, of_object in groupby(differences, lambda difference: difference.object):
         for number, difference in enumerate(of_object):
@@ -120,18 +126,20 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
                 continue
             if not number:
                 yield f"  {name}"
-            old, new = (value_of(difference, value) for value in (difference.expected, difference.got))
+            old, new = (format_difference_value(difference, value) for value in (difference.expected, difference.got))
             if difference.original:
-                yield f"-   {shown(difference.path)}: <agrees with {difference.original}>"
-                yield f"+   {shown(difference.path)}: <another value>"
+                yield f"-   {format_field_path(difference.path)}: <agrees with {difference.original}>"
+                yield f"+   {format_field_path(difference.path)}: <another value>"
             elif "\n" in old and "\n" in new:
-                yield f"    {shown(difference.path)}:"
+                yield f"    {format_field_path(difference.path)}:"
                 lines = [*difflib.unified_diff(old.splitlines(), new.splitlines(), lineterm="", n=1)][2:]
                 yield from (f"{line[0]}     {shortened(line[1:])}" for line in lines if not line.startswith("@@"))
             else:
                 sides = (("-", old, difference.expected), ("+", new, difference.got))
                 yield from (
-                    f"{sign}   {shown(difference.path)}: {shortened(text)}" for sign, text, value in sides if value is not None
+                    f"{sign}   {format_field_path(difference.path)}: {shortened(text)}"
+                    for sign, text, value in sides
+                    if value is not None
                 )
 
 
@@ -139,20 +147,20 @@ def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
     """Return who has done what to which object."""
     # What an operator writes into a ConfigMap is often the finding. The details of a Secret are omitted below.
     concealer = Concealer(is_needed=lambda field: field[0] in DATA)
-    change = of_change(write.old and concealer.conceal(write.old), write.new and concealer.conceal(write.new))
+    change = describe_object_change(write.old and concealer.conceal(write.old), write.new and concealer.conceal(write.new))
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()
         if finalizers:
             noun = "finalizers" if len(finalizers) > 1 else "finalizer"
-            change = change._replace(object=f"the {noun} {listed(finalizers)} from {change.object}, which is then deleted")
+            change = change._replace(object=f"the {noun} {join_with_and(finalizers)} from {change.object}, which is then deleted")
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor != OPERATOR:
-        return CampaignEvent(write.step, "cluster", sentence(write.actor, [change]))
-    text = sentence(record.test.actor(write.replica, record.title), [change])
+        return CampaignEvent(write.step, "cluster", compose_sentence(write.actor, [change]))
+    text = compose_sentence(record.test.name_replica(write.replica, record.title), [change])
     return CampaignEvent(write.step, OPERATOR, f"{text}; it has observed only a predecessor" if write.hits_newer_uid else text)
 
 
-def _around_fault(events: Sequence[CampaignEvent]) -> Sequence[CampaignEvent]:
+def _trim_around_fault(events: Sequence[CampaignEvent]) -> Sequence[CampaignEvent]:
     """Keep at most EVENTS_MAX events: those around the first fault, and the last ones."""
     if len(events) <= EVENTS_MAX:
         return events
@@ -161,7 +169,7 @@ def _around_fault(events: Sequence[CampaignEvent]) -> Sequence[CampaignEvent]:
     end = start + EVENTS_MAX * 3 // 4
     rest = len(events) - EVENTS_MAX // 4
 
-    def omitted(first: int, last: int) -> list[CampaignEvent]:
+    def mark_omission(first: int, last: int) -> list[CampaignEvent]:
         return [CampaignEvent(events[first].step, "omitted", f"... {last - first:,} events")] if last > first else []
 
-    return [*omitted(0, start), *events[start:end], *omitted(end, rest), *events[rest:]]
+    return [*mark_omission(0, start), *events[start:end], *mark_omission(end, rest), *events[rest:]]

@@ -2,8 +2,8 @@
 
 For example, Kubernetes does not fence a former leader, so its late writes can do harm. `kubeproof conform` must tell such known
 flaws from new ones. A `Hazard` lists the conditions under which its violation is expected, such as `former-leader` or
-`stale-cache`, and `OF_FAULTS` says which conditions each injected fault creates. Under any other fault, the same violation is a
-failure.
+`stale-cache`, and `CONDITIONS_BY_FAULT` says which conditions each injected fault creates. Under any other fault, the same
+violation is a failure.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
 
 Condition = Literal["former-leader", "stale-cache", "restart", "stale-restart", "error", "stale-error", "always"]
 CONDITIONS: tuple[Condition, ...] = get_args(Condition)
-OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
+CONDITIONS_BY_FAULT: Mapping[FaultKind, tuple[Condition, ...]] = {
     "kill-before": ("restart",),
     "kill-after": ("restart",),
     "outage": ("restart",),
@@ -44,7 +44,7 @@ class Hazard(NamedTuple):
 
     def is_expected(self, faults: Sequence[Fault]) -> bool:
         """Whether these faults bring about one of its conditions."""
-        met = {condition for fault in faults for condition in OF_FAULTS[fault.kind]}
+        met = {condition for fault in faults for condition in CONDITIONS_BY_FAULT[fault.kind]}
         # While a lost response is handled, no event is delivered. So with two of them, the first one's event is late.
         lost = [fault for fault in faults if fault.kind == "lose-response"]
         if {"stale-cache", "error"} <= met or len(lost) > 1:

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record
 from kubeproof.conformance.operators.harness.server import only_updates_times
-from kubeproof.conformance.operators.observation import Observer, subject_of
+from kubeproof.conformance.operators.observation import Observer, get_written_object
 from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.reference import Reference
@@ -60,11 +60,11 @@ def _find_unready(plan: Plan, reference: Reference, record: Record) -> Iterator[
     announced = _list_kinds_with_ready_column(plan)
     watched = {resource for _, resource in record.observed}
     user_writes = [write for write in record.writes if write.actor == USER and write.key.resource in watched]
-    awaited = {write.key for write in user_writes if subject_of(write)["kind"] in announced}
+    awaited = {write.key for write in user_writes if get_written_object(write)["kind"] in announced}
     problems: dict[str, str] = {}
     ready = set()
     for key, value in _list_custom_objects(record):
-        name = observer.normaliser.name(value)
+        name = observer.normaliser.normalise_name(value)
         condition = _find_ready(value)
         if condition and condition.get("status") in ("True", True):
             ready.add(name)

@@ -36,11 +36,11 @@ class OperatorCampaign(Campaign):
 
     def __init__(self, plan: Plan, command: Sequence[str], options: Options, limits: Limits) -> None:
         plan = plan._replace(release=options.choose_release(plan.release))
-        operator = plan.operator(command, options.service_account)._replace(surroundings=options.surroundings)
+        operator = plan.make_operator(command, options.service_account)._replace(surroundings=options.surroundings)
         super().__init__(plan, Tester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs), options, limits)
         self._controlled: set[tuple[int | None, bool]] = set()
 
-    def replay_words(self, case: Case) -> list[str]:
+    def build_replay_command(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
         options = self.options
         file = self.plan.file
@@ -57,11 +57,11 @@ class OperatorCampaign(Campaign):
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
         return list_doubts(self.plan, self.reference, self.samples)
 
-    def _usable(self, outcome: Outcome) -> Outcome:
+    def _require_usable(self, outcome: Outcome) -> Outcome:
         for step in outcome.record.steps_without_effect:
             problem = f"step {step} has no effect: the API server accepts it, but its object stays as it is"
             raise InvalidInput(self.plan.file, self.plan.lines[step - 1], problem)
-        return super()._usable(outcome)
+        return super()._require_usable(outcome)
 
     def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
         """Add the races, in the first order. Unless the user selects tests, they at most double their number."""
@@ -75,13 +75,15 @@ class OperatorCampaign(Campaign):
             races = races[: len(cases)]
         return cases + [Case((fault,), order) for fault in races]
 
-    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+    def _check_outcome(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         findings: list[Finding] = []
         notes = outcome.notes
         if not outcome.is_clean and not is_starved(outcome.record):
             oracles = Oracles(self.plan.steps, self.reference)
             findings, notes = oracles.check(outcome.record, outcome.broken)
-            findings += [other for finding in findings if finding.id in self.plan.accepted for other in oracles.behind(finding)]
+            findings += [
+                other for finding in findings if finding.id in self.plan.accepted for other in oracles.find_hidden_status(finding)
+            ]
         accepted = {finding.id: finding.effect for finding in findings if finding.id in self.plan.accepted}
         denied: Sequence[Denied] = outcome.record.denied
         return [finding for finding in findings if finding.id not in accepted], Pass(
@@ -93,57 +95,61 @@ class OperatorCampaign(Campaign):
 
     def _relearn(self) -> None:
         """Learn from all samples, and check the failures again: a new mask may explain them."""
-        self.reference = Reference.learnt(self.reference.literal, self.samples, self.patience_s)
-        for entry in self.ledger.having(Status.FAILED, Status.CONFIRMED):
+        self.reference = Reference.learn(self.reference.literal, self.samples, self.patience_s)
+        for entry in self.ledger.list_with_status(Status.FAILED, Status.CONFIRMED):
             assert entry.failure
             record, broken, _ = entry.failure
-            findings, passed = self._checked(Outcome(record, broken))
+            findings, passed = self._check_outcome(Outcome(record, broken))
             if findings:
                 entry.failure = Failure(record, broken, findings)
             elif not entry.case.faults:
-                self.ledger.passed(entry, passed)
+                self.ledger.mark_passed(entry, passed)
             else:
-                self.ledger.undecided(entry)
-        steps = {finding.step for finding, _ in self._wrong_states()}
+                self.ledger.mark_undecided(entry)
+        steps = {finding.step for finding, _ in self._list_wrong_states()}
         self._controlled = {(step, is_patient) for step, is_patient in self._controlled if step in steps}
 
-    def _without_fault(self, outcome: Outcome) -> None:
+    def _handle_fault_free_run(self, outcome: Outcome) -> None:
         """Use a fault-free run. If it differs only in texts with digits, which may be random, it becomes another sample."""
-        findings, _ = self._checked(outcome)
+        findings, _ = self._check_outcome(outcome)
         differences = [difference for finding in findings for difference in finding.differences]
         texts = [value for difference in differences for value in (difference.expected, difference.got)]
         has_digits = texts and all(isinstance(text, str) and re.search(r"\d", text) for text in texts)
         if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
             self.samples.append(outcome.record)
             self._relearn()
-        super()._without_fault(outcome)
+        super()._handle_fault_free_run(outcome)
 
-    def _control(self) -> Task | None:
+    def _plan_control_run(self) -> Task | None:
         """Return a fault-free run, at the pace of a test, up to a step after which some test had a wrong state.
 
         It waits there as long as a replay. If a timer fires meanwhile, a second run captures the state before that timer. The
         samples may lack this state: they wait in every step, so the timer of an earlier step may have fired in all of them.
         """
-        for finding, order in self._wrong_states():
+        for finding, order in self._list_wrong_states():
             is_patient = finding.step not in self.reference.timed
             if (finding.step, is_patient) not in self._controlled:
                 self._controlled.add((finding.step, is_patient))
-                return self._task(Case((), order), is_patient=is_patient)._replace(last=finding.step)
+                return self._make_task(Case((), order), is_patient=is_patient)._replace(last=finding.step)
         return None
 
-    def _wrong_states(self) -> list[tuple[Finding, Order]]:
-        firsts = [(first.failure.findings[0], first.case.order) for first, *_ in self.ledger.groups().values() if first.failure]
+    def _list_wrong_states(self) -> list[tuple[Finding, Order]]:
+        firsts = [
+            (first.failure.findings[0], first.case.order) for first, *_ in self.ledger.group_failures().values() if first.failure
+        ]
         return [(finding, order) for finding, order in firsts if finding.differences]
 
-    def _controlled_by(self, outcome: Outcome) -> None:
+    def _handle_control_run(self, outcome: Outcome) -> None:
         record = outcome.record
         # A slow timer may have set a field back, but it does not explain an object that nobody has written.
-        explained = self.reference.written_last(record) if record.longest_silence_s > self.patience_s else ()
-        is_usable = record.ending.step in self.reference.timed or not self._misses_step(self._checked(outcome)[0], explained)
+        explained = self.reference.find_last_written(record) if record.longest_silence_s > self.patience_s else ()
+        is_usable = record.ending.step in self.reference.timed or not self._misses_step(
+            self._check_outcome(outcome)[0], explained
+        )
         if record.ending.reason == "unexpected-state" and is_usable:
             self.samples.append(record)
             self._relearn()
-        self._without_fault(outcome)
+        self._handle_fault_free_run(outcome)
 
     def _misses_step(self, findings: Sequence[Finding], explained: Container[str] = ()) -> bool:
         """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""

@@ -88,7 +88,7 @@ class Entry:
     failure: Failure | None = None
 
 
-def _seldom_has_news(case: Case) -> bool:
+def _is_low_priority(case: Case) -> bool:
     """Whether a test seldom finds a new group: it has a fault at a write, in the second order.
 
     Such tests run last, since a group that is found at the very end is replayed while other processors are idle.
@@ -108,12 +108,12 @@ class Ledger:
     def add(self, cases: Iterable[Case]) -> list[Entry]:
         """Add tests, which then wait for their turn."""
         added = [self.entries.setdefault(case, Entry(case, len(self.entries))) for case in cases]
-        self._waiting += sorted(added, key=lambda entry: _seldom_has_news(entry.case))
+        self._waiting += sorted(added, key=lambda entry: _is_low_priority(entry.case))
         return added
 
     def take(self) -> Entry | None:
         """Return the next test to run, if any. Replays come first: they wait longest, and a limit may end the campaign."""
-        for id_, members in self.groups().items():
+        for id_, members in self.group_failures().items():
             candidates = [entry for entry in members if entry.status is Status.CONFIRMED or entry.replays < REPLAYS]
             is_in_doubt = id_ in self._doubted and all(entry.status is Status.FAILED for entry in members)
             if not is_in_doubt:
@@ -129,7 +129,7 @@ class Ledger:
                 return entry
         return None
 
-    def groups(self) -> dict[str, list[Entry]]:
+    def group_failures(self) -> dict[str, list[Entry]]:
         """Return the failed tests by the id of their effect, the simplest first."""
         found: dict[str, list[Entry]] = {}
         for entry in sorted(self._failed.values(), key=lambda entry: entry.rank):
@@ -137,20 +137,20 @@ class Ledger:
             found.setdefault(entry.failure.findings[0].id, []).append(entry)
         return found
 
-    def replayed(self, entry: Entry) -> None:
+    def mark_replayed(self, entry: Entry) -> None:
         """Count a replay of a failed test. Call this before recording the replay's outcome."""
         assert entry.failure
         entry.replays += 1
         self._doubted.add(entry.failure.findings[0].id)
 
-    def passed(self, entry: Entry, passed: Pass) -> None:
+    def mark_passed(self, entry: Entry, passed: Pass) -> None:
         """Record that a test has passed."""
         entry.status = Status.PASSED
         entry.passed = passed
         entry.failure = None
         self._failed.pop(entry.case, None)
 
-    def failed(self, entry: Entry, failure: Failure, *, is_replay: bool = False) -> None:
+    def mark_failed(self, entry: Entry, failure: Failure, *, is_replay: bool = False) -> None:
         """Record a failure. It replaces a confirmed one only if it is confirmed, too."""
         if is_replay or entry.status is not Status.CONFIRMED:
             entry.status = Status.CONFIRMED if is_replay else Status.FAILED
@@ -158,7 +158,7 @@ class Ledger:
             entry.failure = failure
             self._failed[entry.case] = entry
 
-    def undecided(self, entry: Entry) -> None:
+    def mark_undecided(self, entry: Entry) -> None:
         """Record that a run was inconclusive, and queue the test again unless its tries are used up."""
         entry.tries += 1
         entry.status = Status.WAITING if entry.tries < TRIES else Status.NOT_REACHED
@@ -166,6 +166,6 @@ class Ledger:
         self._failed.pop(entry.case, None)
         self._waiting.appendleft(entry)
 
-    def having(self, *statuses: Status) -> list[Entry]:
+    def list_with_status(self, *statuses: Status) -> list[Entry]:
         """Return the tests with one of these statuses."""
         return [entry for entry in self.entries.values() if entry.status in statuses]

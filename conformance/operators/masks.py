@@ -18,7 +18,17 @@ from itertools import groupby, permutations, takewhile
 from statistics import mode
 from typing import NamedTuple
 
-from kubeproof.conformance.operators.states import CURRENT, EARLIER, OF_SETUP, ORDER, Fields, Path, State, Value, shown
+from kubeproof.conformance.operators.states import (
+    CURRENT,
+    EARLIER,
+    OF_SETUP,
+    ORDER,
+    Fields,
+    Path,
+    State,
+    Value,
+    format_field_path,
+)
 
 Place = tuple[str, Path]
 """The name of an object, and a field of it."""
@@ -48,20 +58,20 @@ class Mask(NamedTuple):
     pattern: re.Pattern[str] | None = None
 
     @classmethod
-    def learnt(cls, values: Sequence[Value | None]) -> Mask:
+    def learn(cls, values: Sequence[Value | None]) -> Mask:
         """Generalize from observed values. Recurring words such as Ready and Pending are alternatives; other texts are random."""
         texts = [value for value in values if isinstance(value, str) and value]
         distinct = sorted(set(texts))
         is_random = len(distinct) == len(texts) or len({re.sub(r"\D", "", text) for text in distinct}) > 1
-        return cls(frozenset(values), re.compile(_pattern(distinct)) if len(distinct) > 1 and is_random else None)
+        return cls(frozenset(values), re.compile(_infer_pattern(distinct)) if len(distinct) > 1 and is_random else None)
 
     def admits(self, value: Value | None) -> bool:
         """Whether a fault-free run could have this value."""
         if type(value) in (int, float) and sum(type(known) in (int, float) for known in self.values) > 1:
             return True
-        return value in self.values or bool(self.random_parts(value))
+        return value in self.values or bool(self.extract_random_parts(value))
 
-    def random_parts(self, value: Value | None) -> tuple[str, ...]:
+    def extract_random_parts(self, value: Value | None) -> tuple[str, ...]:
         """Return the parts of a value that match the pattern's wildcards, or () if it does not match."""
         found = self.pattern and isinstance(value, str) and self.pattern.fullmatch(value)
         return found.groups() if found else ()
@@ -104,7 +114,7 @@ class Shape(NamedTuple):
     fixed_keys: Mapping[Path, frozenset[str]]
 
     @classmethod
-    def learnt(cls, samples: Sequence[Sequence[Fields]], timed: Sequence[Sequence[Fields]]) -> Shape:
+    def learn(cls, samples: Sequence[Sequence[Fields]], timed: Sequence[Sequence[Fields]]) -> Shape:
         """Learn from the objects of this name in each fault-free run.
 
         Their number is never masked: if an object could be missing without a fault, its loss by a fault would pass. It is that
@@ -112,23 +122,23 @@ class Shape(NamedTuple):
         """
         counts = frozenset({mode(map(len, samples[:VOTERS])), *map(len, timed)})
         present = [run for run in (*samples, *timed) if run and len(run) in counts]
-        shape = cls(counts, max(present, key=len, default=()), {}, _fixed_keys(present))
+        shape = cls(counts, max(present, key=len, default=()), {}, _find_fixed_keys(present))
         masks = {}
         has_fixed_count = len(counts - {0}) == 1
         for path in {path for sample in present for fields in sample for path in fields if not shape._has_random_key(path)}:
             values = [[fields.get(path) for fields in sample] for sample in present]
             # Runs are compared as multisets of values, or as sets if their numbers of objects may differ.
             if len({frozenset(Counter(run).items() if has_fixed_count else run) for run in values}) > 1:
-                masks[path] = Mask.learnt([value for run in values for value in dict.fromkeys(run)])
+                masks[path] = Mask.learn([value for run in values for value in dict.fromkeys(run)])
         return shape._replace(masks=masks)
 
-    def differences(self, name: str, objects: Sequence[Fields]) -> Iterator[Difference]:
+    def find_differences(self, name: str, objects: Sequence[Fields]) -> Iterator[Difference]:
         """Yield the differences, after pairing each object greedily with the most similar expected one."""
         if len(objects) not in self.counts:
             yield Difference(name, (), min(self.counts, key=lambda count: abs(count - len(objects))), len(objects))
             return
         pairs = [
-            (expected_index, actual_index, [*self._of_fields(name, expected, got)])
+            (expected_index, actual_index, [*self._compare_fields(name, expected, got)])
             for expected_index, expected in enumerate(self.objects)
             for actual_index, got in enumerate(objects)
         ]
@@ -138,7 +148,7 @@ class Shape(NamedTuple):
             yield from found
             pairs = [pair for pair in pairs if pair[0] != expected_index and pair[1] != actual_index]
 
-    def _of_fields(self, name: str, expected: Fields, got: Fields) -> Iterator[Difference]:
+    def _compare_fields(self, name: str, expected: Fields, got: Fields) -> Iterator[Difference]:
         for path in sorted({path for path, _ in expected.items() ^ got.items()}):
             mask = self.masks.get(path)
             is_admitted = mask and (path[-1] == ORDER or mask.admits(got.get(path)))  # Six runs do not show all orders.
@@ -168,17 +178,17 @@ class Expected(NamedTuple):
     copies: Sequence[Copy] = ()
 
     @classmethod
-    def learnt(cls, samples: Sequence[State], timed: Sequence[State] = ()) -> Expected:
+    def learn(cls, samples: Sequence[State], timed: Sequence[State] = ()) -> Expected:
         """Learn from the states of fault-free runs after the same step."""
         names = sorted({name for sample in (*samples, *timed) for name in sample})
         shapes = {}
         for name in names:
-            shapes[name] = Shape.learnt([_named(run, name) for run in samples], [_named(run, name) for run in timed])
+            shapes[name] = Shape.learn([_get_objects(run, name) for run in samples], [_get_objects(run, name) for run in timed])
         expected = cls(shapes)
         # Of two fields that agree, the one with less text around the value is taken for the original.
         patterns = sorted(
             (len(mask.pattern.pattern), place, mask.pattern.groups)
-            for place, mask in expected.masks()
+            for place, mask in expected.list_masks()
             if mask.pattern and place[1][-1] != ORDER
         )
         gaps = {place: count for _, place, count in patterns}
@@ -189,42 +199,44 @@ class Expected(NamedTuple):
             for digest in DIGESTS
         )
         return expected._replace(
-            copies=[copy for copy in candidates if all(expected._agrees(copy, run) for run in (*samples, *timed))]
+            copies=[copy for copy in candidates if all(expected._is_copy_consistent(copy, run) for run in (*samples, *timed))]
         )
 
-    def masks(self) -> Iterator[tuple[Place, Mask]]:
+    def list_masks(self) -> Iterator[tuple[Place, Mask]]:
         """Yield each masked field with its mask."""
         for name, shape in self.shapes.items():
             yield from (((name, path), shape.masks[path]) for path in sorted(shape.masks))
 
-    def described(self) -> Iterator[str]:
+    def describe_masks(self) -> Iterator[str]:
         """Yield a line of text for everything that is masked."""
-        yield from (f"{name}: {shown(path)}" for (name, path), _ in self.masks())
+        yield from (f"{name}: {format_field_path(path)}" for (name, path), _ in self.list_masks())
         for name, shape in self.shapes.items():
-            yield from (f"{name}: random keys of {shown(path)}" for path in shape.fixed_keys)
+            yield from (f"{name}: random keys of {format_field_path(path)}" for path in shape.fixed_keys)
             if len(shape.counts) > 1:
                 yield f"{name}: there are {' or '.join(map(str, sorted(shape.counts)))}, before and after a slow timer"
 
-    def differences(self, state: State) -> list[Difference]:
+    def find_differences(self, state: State) -> list[Difference]:
         """Return the differences of a state that no mask admits."""
         found: list[Difference] = []
         for name in {*self.shapes, *state}:
-            shape = self.shapes.get(name) or Shape.learnt([_named({}, name)], ())
-            found += shape.differences(name, _named(state, name))
+            shape = self.shapes.get(name) or Shape.learn([_get_objects({}, name)], ())
+            found += shape.find_differences(name, _get_objects(state, name))
         wrong = {difference.object for difference in found if not difference.is_harmless}
         for copy in self.copies:
             (name, path) = copy.source
             (other, _) = copy.target
-            if not wrong & {name, other} and not self._agrees(copy, state):
-                found.append(Difference(*copy.target, "", "", f"{shown(path)} of {name}"))
+            if not wrong & {name, other} and not self._is_copy_consistent(copy, state):
+                found.append(Difference(*copy.target, "", "", f"{format_field_path(path)} of {name}"))
                 wrong.add(other)
         return sorted(found, key=lambda difference: difference[:2])
 
-    def _agrees(self, copy: Copy, state: State) -> bool:
+    def _is_copy_consistent(self, copy: Copy, state: State) -> bool:
         (name, path) = copy.source
         (other, other_path) = copy.target
-        parts = [self.shapes[name].masks[path].random_parts(fields.get(path)) for fields in state.get(name, ())]
-        texts = [_digested(groups[copy.part], copy.digest) for groups in parts if groups and len(groups[copy.part]) >= RANDOM_MIN]
+        parts = [self.shapes[name].masks[path].extract_random_parts(fields.get(path)) for fields in state.get(name, ())]
+        texts = [
+            _apply_digest(groups[copy.part], copy.digest) for groups in parts if groups and len(groups[copy.part]) >= RANDOM_MIN
+        ]
         targets = [str(fields.get(other_path)) for fields in state.get(other, ())]
         return bool(targets) and all(any(text in target for text in texts) for target in targets)
 
@@ -235,15 +247,15 @@ def get_value(state: State, place: Place) -> Value | None:
     return objects[0].get(place[1]) if len(objects) == 1 else None
 
 
-def _named(state: State, name: str) -> Sequence[Fields]:
+def _get_objects(state: State, name: str) -> Sequence[Fields]:
     return state.get(name) or ([{}] if name.endswith(OF_SETUP) else [])
 
 
-def _digested(text: str, digest: str) -> str:
+def _apply_digest(text: str, digest: str) -> str:
     return hashlib.new(digest, text.encode(errors="replace"), usedforsecurity=False).hexdigest()[:8] if digest else text
 
 
-def _fixed_keys(samples: Sequence[Sequence[Fields]]) -> dict[Path, frozenset[str]]:
+def _find_fixed_keys(samples: Sequence[Sequence[Fields]]) -> dict[Path, frozenset[str]]:
     """Find the maps and lists in which every run has a key that no other has. Return the remaining keys of each."""
     runs = [{path[:end] for fields in sample for path in fields for end in range(1, len(path) + 1)} for sample in samples]
     counts = Counter(path for run in runs for path in run)
@@ -255,7 +267,7 @@ def _fixed_keys(samples: Sequence[Sequence[Fields]]) -> dict[Path, frozenset[str
     }
 
 
-def _pattern(texts: Sequence[str]) -> str:
+def _infer_pattern(texts: Sequence[str]) -> str:
     """Return a regular expression for what the texts have in common, with a wildcard (gap) where they differ.
 
     Texts are aligned by lines if they have equally many, else by words. Failing that, only a common prefix and suffix are kept.
@@ -263,7 +275,8 @@ def _pattern(texts: Sequence[str]) -> str:
     lines = [text.split("\n") for text in texts]
     if len(set(map(len, lines))) == 1 and len(lines[0]) > 1:
         patterns = [
-            _pattern(variants) if len(set(variants)) > 1 else re.escape(variants[0]) for variants in zip(*lines, strict=True)
+            _infer_pattern(variants) if len(set(variants)) > 1 else re.escape(variants[0])
+            for variants in zip(*lines, strict=True)
         ]
         # Random lines in a row are one value, such as a certificate, whose next one may have a line more.
         merged: list[str] = []
@@ -285,17 +298,17 @@ def _pattern(texts: Sequence[str]) -> str:
         ]
         if sum(gap for gap, _ in parts) <= GAPS_MAX:
             spelled = [(gap, ["".join(words) for words in zip(*run, strict=True)]) for gap, run in parts]
-            return "".join(_gap(variants) if gap else re.escape(variants[0]) for gap, variants in spelled)
-    start = _common(pieces)
-    end = _common([words[len(start) :][::-1] for words in pieces])[::-1]
+            return "".join(_choose_wildcard(variants) if gap else re.escape(variants[0]) for gap, variants in spelled)
+    start = _find_common_prefix(pieces)
+    end = _find_common_prefix([words[len(start) :][::-1] for words in pieces])[::-1]
     middles = ["".join(words[len(start) : len(words) - len(end)]) for words in pieces]
-    return re.escape("".join(start)) + _gap(middles) + re.escape("".join(end))
+    return re.escape("".join(start)) + _choose_wildcard(middles) + re.escape("".join(end))
 
 
-def _common(pieces: Iterable[Sequence[str]]) -> list[str]:
+def _find_common_prefix(pieces: Iterable[Sequence[str]]) -> list[str]:
     return [column[0] for column in takewhile(lambda column: len(set(column)) == 1, zip(*pieces, strict=False))]
 
 
-def _gap(texts: Sequence[str]) -> str:
+def _choose_wildcard(texts: Sequence[str]) -> str:
     is_text = all(text.isprintable() for text in texts)
     return _GAP if is_text else _LINES

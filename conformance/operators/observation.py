@@ -23,9 +23,9 @@ from kubeproof.impl.apiserver.strategy import Object
 CREATED = "created"
 DELETED = "deleted"
 AUTHORS = OPERATOR, USER
-PLACED = frozenset({"VolumeAttachment"})
+PLACEMENT_DEPENDENT_KINDS = frozenset({"VolumeAttachment"})
 """How many objects of these kinds the built-in controllers create depends on the nodes to which pods are bound."""
-WITH_DATA = frozenset({"PersistentVolume", "PersistentVolumeClaim"})
+KINDS_WITH_DATA = frozenset({"PersistentVolume", "PersistentVolumeClaim"})
 
 
 class Rewrite(NamedTuple):
@@ -48,18 +48,18 @@ class Observer:
     def follow(self, write: RecordedWrite) -> None:
         """Take note of a write."""
         self._initial.setdefault(write.key, write.old)
-        self.normaliser.observe(subject_of(write))
+        self.normaliser.observe(get_written_object(write))
         if write.starts_rollout:
-            self.normaliser.rollouts[subject_of(write)["metadata"]["uid"]] = write.step
+            self.normaliser.rollouts[get_written_object(write)["metadata"]["uid"]] = write.step
         if write.actor in AUTHORS:
-            name = self.normaliser.name(subject_of(write))
+            name = self.normaliser.normalise_name(get_written_object(write))
             self.authored |= {name, name + OF_SETUP}
             if write.actor == OPERATOR and write.key.resource == "pods" and is_deleted(write.new) and not is_deleted(write.old):
                 self.normaliser.restarts[name] = write.step
 
-    def state(self, state: raw.State) -> State:
+    def normalise_state(self, state: raw.State) -> State:
         """Normalise the state after the writes so far."""
-        return self.normaliser.state((self._initial.get(key), value) for key, value in state.items())
+        return self.normaliser.normalise_state((self._initial.get(key), value) for key, value in state.items())
 
 
 class Observation(NamedTuple):
@@ -91,21 +91,21 @@ class Observation(NamedTuple):
             while followed < len(record.writes) and (record.writes[followed].step <= step or step == len(record.states)):
                 observer.follow(record.writes[followed])
                 followed += 1
-            states.append(None if state is None else (known or {}).get(step) or observer.state(state))
+            states.append(None if state is None else (known or {}).get(step) or observer.normalise_state(state))
         normaliser = observer.normaliser
-        counts, undone = _counts(
+        counts, undone = _count_creations_and_deletions(
             record.writes, normaliser, {fault.step for fault in record.test.faults if fault.kind == "freeze"}
         )
         made = (
-            normaliser.name(creation.new)
+            normaliser.normalise_name(creation.new)
             for creation in record.writes
             if creation.new and not creation.old and creation.actor not in AUTHORS
         )
-        newer = frozenset(normaliser.name(subject_of(write)) for write in record.writes if write.hits_newer_uid)
-        rewrites = [*_rewrites(record.writes, normaliser)]
+        newer = frozenset(normaliser.normalise_name(get_written_object(write)) for write in record.writes if write.hits_newer_uid)
+        rewrites = [*_find_rewrites(record.writes, normaliser)]
         return cls(states[:-1], frozenset(observer.authored), counts, frozenset(made), undone, newer, rewrites)
 
-    def counted(self, authored: frozenset[str]) -> Counter[tuple[str, str]]:
+    def count_comparably(self, authored: frozenset[str]) -> Counter[tuple[str, str]]:
         """Return the counts in a form that is stable between runs. `authored` is that of the fault-free runs.
 
         The names that built-in controllers choose depend on which templates they have observed, so only their kinds count.
@@ -115,17 +115,17 @@ class Observation(NamedTuple):
         for (verb, name), count in self.counts.items():
             if name in by_name:
                 found[verb, name] += count
-            elif (kind := name.partition(" ")[0]) not in PLACED:
+            elif (kind := name.partition(" ")[0]) not in PLACEMENT_DEPENDENT_KINDS:
                 found[verb, f"{kind} *"] += count
         return found
 
 
-def subject_of(write: RecordedWrite) -> Object:
+def get_written_object(write: RecordedWrite) -> Object:
     """Return the object after a write, or before its deletion."""
     return write.new or write.old or {}
 
 
-def _counts(
+def _count_creations_and_deletions(
     writes: Sequence[RecordedWrite], normaliser: Normaliser, frozen_steps: Container[int]
 ) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
     """Count creations and deletions. Also return the names of a former leader's creations that were undone.
@@ -144,14 +144,14 @@ def _counts(
     leader = 0
     contested_step = None
     for write in writes:
-        value = subject_of(write)
+        value = get_written_object(write)
         leader = max(leader, write.replica)
         metadata = value["metadata"]
-        name = normaliser.name(value)
+        name = normaliser.normalise_name(value)
         is_by_former_leader = 0 < write.replica < leader
         if is_by_former_leader and write.step in frozen_steps:
             contested_step = write.step
-        if write.step == contested_step and value["kind"] not in WITH_DATA:
+        if write.step == contested_step and value["kind"] not in KINDS_WITH_DATA:
             excused.add(metadata["uid"])
         if not write.new or "deletionTimestamp" in metadata:
             deleted.add(metadata["uid"])
@@ -165,15 +165,15 @@ def _counts(
     return counts, frozenset(undone)
 
 
-def _rewrites(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> Iterator[Rewrite]:
+def _find_rewrites(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> Iterator[Rewrite]:
     for write in writes:
         if write.actor == OPERATOR and write.old and write.new and not (write.point and write.point.resource.endswith("/status")):
             if all(write.old.get(key) == value for key, value in write.new.items() if key not in ("status", "metadata")):
                 continue
-            before = normaliser.fields(write.old)
-            after = normaliser.fields(write.new)
+            before = normaliser.flatten(write.old)
+            after = normaliser.flatten(write.new)
             for path, old in before.items():
                 new = after.get(path)
                 is_content = path[0] not in ("status", "metadata") and path[-1] != ORDER
                 if isinstance(old, str) and isinstance(new, str) and old != new and is_content:
-                    yield Rewrite((normaliser.name(write.new), path), old, new)
+                    yield Rewrite((normaliser.normalise_name(write.new), path), old, new)

@@ -36,7 +36,7 @@ class Configured(msgspec.Struct, forbid_unknown_fields=True):
     release: GivenRelease = None
 
 
-def words_of(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:
+def split_command(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:
     """Return the words of a command. A string is split as by a shell, but no shell runs it. Raises InvalidInput."""
     try:
         return shlex.split(command) if isinstance(command, str) else [os.fspath(word) for word in command]

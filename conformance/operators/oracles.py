@@ -21,9 +21,9 @@ from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.masks import Difference, get_value
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
 from kubeproof.conformance.operators.reference import Reference
-from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, State, Value, has_timed_template, shown
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, State, Value, format_field_path, has_timed_template
 from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 NAMED = 2
 """An effect names this many objects or fields, and counts the others."""
@@ -47,7 +47,7 @@ class Finding(NamedTuple):
     def of(cls, property_: str, signature: Iterable[str], effect: str, step: int | None = None) -> Finding:
         """Create a finding. Its id ignores numbers, since it depends on the fault whether pod web-1 or web-2 is missing."""
         parts = frozenset(re.sub(r"\d+", "N", part) for part in signature)
-        return cls(properties.group_id(property_, parts), property_, effect, step, signature=parts)
+        return cls(properties.make_group_id(property_, parts), property_, effect, step, signature=parts)
 
 
 class Oracles(NamedTuple):
@@ -65,16 +65,20 @@ class Oracles(NamedTuple):
         """
         reference = self.reference
         run = Observation.of(record, reference.random_names, reference.literal, known)
-        faults = happened(record)
-        findings = [*self._of_denials(record), *ending_of(record), *(invariant(name, step) for name, step in broken.items())]
-        findings += of_rules(record)
+        faults = list_triggered_faults(record)
+        findings = [
+            *self._check_denials(record),
+            *check_ending(record),
+            *(make_invariant_finding(name, step) for name, step in broken.items()),
+        ]
+        findings += list_rule_findings(record)
         if newer := sorted(run.newer - reference.newer):
-            effect = f"the operator deletes {_some(newer)}, but has observed only an earlier object of that name"
+            effect = f"the operator deletes {_join_first_few(newer)}, but has observed only an earlier object of that name"
             findings.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
         notes = [f"a former leader creates {name}, which is removed again" for name in run.undone]
         for step, state in enumerate(run.states):
             if state is not None:
-                wrong, harmless = self.of_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
+                wrong, harmless = self.check_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
                 if wrong:
                     findings.append(wrong)
                 notes += harmless
@@ -84,14 +88,16 @@ class Oracles(NamedTuple):
         explained = {difference.object for finding in findings for difference in finding.differences if not difference.path}
         if any(fault.kind == "touch" for fault in faults):
             # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
-            explained |= {name for _, name in run.counted(reference.authored) if name not in run.authored}
-        findings += self._of_counts(run, explained)
-        if places := sorted({*reference.regenerated_in(run)} - reference.regenerated):
-            fields = [f"{shown(path)} of {name}" for name, path in places]
-            findings.append(Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_some(fields)} anew"))
+            explained |= {name for _, name in run.count_comparably(reference.authored) if name not in run.authored}
+        findings += self._check_counts(run, explained)
+        if places := sorted({*reference.find_regenerated(run)} - reference.regenerated):
+            fields = [f"{format_field_path(path)} of {name}" for name, path in places]
+            findings.append(
+                Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_join_first_few(fields)} anew")
+            )
         return findings, sorted(set(notes))
 
-    def of_state(
+    def check_state(
         self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]
     ) -> tuple[Finding | None, list[str]]:
         """Return the finding for the state after a step, if it is wrong, and notes about harmless differences.
@@ -101,11 +107,11 @@ class Oracles(NamedTuple):
         wrong = []
         notes = []
         subtle = []
-        for difference in self.reference.expected[step].differences(state):
+        for difference in self.reference.expected[step].find_differences(state):
             if difference.path == ROLLOUT and not _is_rollout_missed(difference, faults):
                 continue
             if difference.is_harmless:
-                notes.append(f"{shown(difference.path)} of {difference.object} differs")
+                notes.append(f"{format_field_path(difference.path)} of {difference.object} differs")
             elif any(self._is_left_by_skipped_step(difference, fault, step) for fault in faults):
                 notes.append(f"{difference.object} is missing if the operator never observes the step that causes it")
             elif _is_subtle(difference, state):
@@ -119,9 +125,9 @@ class Oracles(NamedTuple):
         known = self.reference.authored.union(authored)
         causes = [difference for difference in wrong if difference.object in known] or wrong
         causes = [difference for difference in causes if difference.path[:1] != ("status",)] or causes
-        return _of_differences(causes, wrong, step), notes
+        return _make_state_finding(causes, wrong, step), notes
 
-    def behind(self, finding: Finding) -> list[Finding]:
+    def find_hidden_status(self, finding: Finding) -> list[Finding]:
         """Return a finding for a wrong status that was listed only as a consequence. Accepting the cause does not accept it."""
         own = [
             difference
@@ -129,7 +135,7 @@ class Oracles(NamedTuple):
             if difference.path[:1] == ("status",) and difference.object in self.reference.authored
         ]
         is_consequence = own and finding.differences[0].path[:1] != ("status",)
-        return [_of_differences(own, own, finding.step or 0)] if is_consequence else []
+        return [_make_state_finding(own, own, finding.step or 0)] if is_consequence else []
 
     def _find_not_renewed(self, step: int, state: State, previous: State) -> Iterator[Difference]:
         """Yield the masked fields that keep their values in a step that replaces them in each run without a fault."""
@@ -138,11 +144,13 @@ class Oracles(NamedTuple):
             if value is not None and value == get_value(previous, place):
                 yield Difference(*place, RENEWED, NOT_RENEWED)
 
-    def _of_denials(self, record: Record) -> Iterator[Finding]:
+    def _check_denials(self, record: Record) -> Iterator[Finding]:
         """Yield a finding for denied requests. Those that are denied without a fault are not repeated for each test."""
-        denied = [request for request in record.denied if not happened(record) or request not in self.reference.denied]
-        if requests := sorted({request_of(request) for request in denied if request.resource != "events"}):
-            yield Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {listed(requests)}")
+        denied = [
+            request for request in record.denied if not list_triggered_faults(record) or request not in self.reference.denied
+        ]
+        if requests := sorted({format_denied_request(request) for request in denied if request.resource != "events"}):
+            yield Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {join_with_and(requests)}")
 
     def _is_left_by_skipped_step(self, difference: Difference, fault: Fault, step: int) -> bool:
         """Whether a missing object is only a remainder of a step that the fault has joined with the next one.
@@ -161,23 +169,24 @@ class Oracles(NamedTuple):
             return False
         first, second = self.steps[fault.step - 1 : fault.step + 1]
         is_new = first.verb == "create" or (
-            first.verb == "apply" and _target(first) not in map(_target, self.steps[: fault.step - 1])
+            first.verb == "apply" and _identify_target(first) not in map(_identify_target, self.steps[: fault.step - 1])
         )
         return difference.object not in self.reference.authored or not is_new or second.verb == "delete"
 
-    def _of_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
+    def _check_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
         """Yield the findings for objects that were created or deleted more often than in any fault-free run."""
         usual = self.reference.counts
-        counts = run.counted(self.reference.authored)
+        counts = run.count_comparably(self.reference.authored)
         for what, property_ in ((CREATED, properties.NO_EXTRA_CREATION), (DELETED, properties.NO_EXTRA_DELETION)):
             extra = sorted(name for (verb, name), count in counts.items() if verb == what and count > usual.get((what, name), 0))
             causes = [name for name in extra if name in run.authored] or extra
             if names := [name for name in causes if name not in explained]:
                 texts = [
-                    f"{name} is {what} {_times(counts[what, name])}, without the fault {_times(usual.get((what, name), 0))}"
+                    f"{name} is {what} {_format_times(counts[what, name])}, "
+                    f"without the fault {_format_times(usual.get((what, name), 0))}"
                     for name in names
                 ]
-                yield Finding.of(property_, map(_without_namespace, names), _some(texts))
+                yield Finding.of(property_, map(_strip_namespace, names), _join_first_few(texts))
             explained = explained | {*extra}  # what is created once more is also deleted once more
 
 
@@ -202,45 +211,45 @@ def _is_rollout_missed(difference: Difference, faults: Sequence[Fault]) -> bool:
     return got < expected
 
 
-def _of_differences(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:
+def _make_state_finding(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:
     when = f"after step {step}" if step else "before the first step"
-    effects = [*dict.fromkeys(map(_effect, causes))]
-    effect = f"{when}, {_some(effects)}"
-    finding = Finding.of(properties.SAME_STATE, map(_signature, causes), effect, step)
+    effects = [*dict.fromkeys(map(_describe_effect, causes))]
+    effect = f"{when}, {_join_first_few(effects)}"
+    finding = Finding.of(properties.SAME_STATE, map(_make_signature, causes), effect, step)
     return finding._replace(differences=sorted(wrong, key=lambda difference: difference not in causes))
 
 
-def happened(record: Record) -> tuple[Fault, ...]:
+def list_triggered_faults(record: Record) -> tuple[Fault, ...]:
     """Return the faults of a test whose injection points were reached."""
     return tuple(fault for fault, position in zip(record.test.faults, record.reached, strict=False) if position is not None)
 
 
-def invariant(name: str, step: int) -> Finding:
+def make_invariant_finding(name: str, step: int) -> Finding:
     """Return the finding that an invariant of the plan is violated."""
     return Finding.of(name, [name], f"the invariant {name} is violated in step {step}", step)
 
 
-def of_rules(record: Record) -> Iterator[Finding]:
+def list_rule_findings(record: Record) -> Iterator[Finding]:
     """Yield a finding for each rule of Kubernetes that a test has violated."""
     for rule, (step, sentence, _) in record.violated_rules.items():
         yield Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
 
 
-def ending_of(record: Record) -> Iterator[Finding]:
+def check_ending(record: Record) -> Iterator[Finding]:
     """Yield a finding if the operator has exited, has not started again, or has not converged."""
     reason, step, message, _ = record.ending
     if reason in ("exit", "no-start", "no-convergence"):
         yield Finding.of(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
 
 
-def request_of(denied: Denied) -> str:
+def format_denied_request(denied: Denied) -> str:
     """Return the verb and resource of a request, as `kubectl auth can-i` takes them."""
     resource, slash, part = denied.resource.partition("/")
     group = f".{denied.group}" if denied.group else ""
     return f"{denied.verb} {resource}{group}{slash}{part}"
 
 
-def value_of(difference: Difference, value: Value | None) -> str:
+def format_difference_value(difference: Difference, value: Value | None) -> str:
     """Format one side of a difference. Secrets and confidential fields are hidden, since the setup may have real ones."""
     if value is None:
         return "unchanged" if difference.object.endswith(OF_SETUP) else "absent"
@@ -251,50 +260,50 @@ def value_of(difference: Difference, value: Value | None) -> str:
     return value if isinstance(value, str) and value else json.dumps(value)
 
 
-def _effect(difference: Difference) -> str:
+def _describe_effect(difference: Difference) -> str:
     name, path, expected, got, original = difference
     if original:
-        return f"{shown(path)} of {name} disagrees with {original}"
+        return f"{format_field_path(path)} of {name} disagrees with {original}"
     if path == ROLLOUT and got is None:
         return f"{name} is not rolled out or restarted in step {expected}"
     if path:
-        values = [" ".join(value_of(difference, value).split()) for value in (got, expected)]
+        values = [" ".join(format_difference_value(difference, value).split()) for value in (got, expected)]
         is_short = max(map(len, values)) <= VALUE_LENGTH_MAX
         wanted = "but should be" if expected is None and name.endswith(OF_SETUP) else "not"
-        return f"{shown(path)} of {name} " + (f"is {values[0]}, {wanted} {values[1]}" if is_short else "differs")
+        return f"{format_field_path(path)} of {name} " + (f"is {values[0]}, {wanted} {values[1]}" if is_short else "differs")
     if not got or not expected:
         return f"{name} {'exists, but should not' if got else 'is missing'}"
     return f"there are {got} of {name}, not {expected}"
 
 
-def _signature(difference: Difference) -> str:
+def _make_signature(difference: Difference) -> str:
     """Return what a difference contributes to the id of its group, and thus what accepting the group accepts.
 
     A word such as `Pending` is part of it. Other values, such as numbers, are not.
     """
     name, path, expected, got, original = difference
-    name = _without_namespace(name)
+    name = _strip_namespace(name)
     if not path:
         return f"{name} {'more' if int(got or 0) > int(expected or 0) else 'fewer'}"
     is_word = got is None or (not name.startswith("Secret ") and re.fullmatch(r"[A-Z][a-z]+([A-Z][a-z]+)*|[a-z]{1,7}", str(got)))
-    return f"{name} {shown(path)} {got if is_word else original}"
+    return f"{name} {format_field_path(path)} {got if is_word else original}"
 
 
-def _without_namespace(name: str) -> str:
+def _strip_namespace(name: str) -> str:
     """Drop the namespace from a name. If an object has copies in several, the fault decides which of them is wrong."""
     return re.sub(r" [^ /]+/", " ", name, count=1)
 
 
-def _target(step: Step) -> tuple[object, ...]:
+def _identify_target(step: Step) -> tuple[object, ...]:
     metadata = step.value["metadata"]
     return step.value["kind"], metadata.get("namespace") or "default", metadata.get("name")
 
 
-def _some(texts: Sequence[str]) -> str:
+def _join_first_few(texts: Sequence[str]) -> str:
     more = f" (and {len(texts) - NAMED} more)" if len(texts) > NAMED else ""
     separator = "; " if any("," in text for text in texts[:NAMED]) else " and "
     return separator.join(texts[:NAMED]) + more
 
 
-def _times(count: int) -> str:
+def _format_times(count: int) -> str:
     return {0: "never", 1: "once", 2: "twice"}.get(count, f"{count} times")

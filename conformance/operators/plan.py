@@ -19,9 +19,9 @@ from kubeproof.conformance.operators.harness.inputs import Operator, Step, Verb
 from kubeproof.conformance.operators.hazards import CONDITIONS, Hazard
 from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import unknown_key, unknown_value
+from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.manifests import Manifest, in_order, read_manifests
+from kubeproof.conformance.serve.manifests import Manifest, read_manifests, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants
 from kubeproof.impl.apiserver.registry.kinds import KINDS
@@ -67,7 +67,7 @@ class Plan(NamedTuple):
     hazards: Mapping[str, Hazard] = {}
     release: Release | None = None
 
-    def operator(self, command: Sequence[str], service_account: str | None = None) -> Operator:
+    def make_operator(self, command: Sequence[str], service_account: str | None = None) -> Operator:
         """Return what all tests of a command share."""
         return Operator(
             (*command,),
@@ -92,7 +92,7 @@ def read_plan(file: str) -> Plan:
         raise InvalidInput(file, None, f"expected a plan, which is one YAML document, got {len(documents)}")
     reader = _Reader(file, documents[0].origin)
     reader.require_unique_keys((), documents[0])
-    return reader.plan(documents[0].value)
+    return reader.read_document(documents[0].value)
 
 
 def read_hazards(file: str) -> dict[str, Hazard]:
@@ -107,39 +107,41 @@ class _Reader(NamedTuple):
     file: str
     origin: Origin
 
-    def plan(self, value: Any) -> Plan:
+    def read_document(self, value: Any) -> Plan:
         if not isinstance(value, dict) or "apiVersion" in value:
-            raise self.invalid(
-                (), f"expected a plan with `steps`, got {'a manifest' if isinstance(value, dict) else _got(value)}"
+            raise self.make_error(
+                (), f"expected a plan with `steps`, got {'a manifest' if isinstance(value, dict) else _describe_value(value)}"
             )
         for key in value:
             if key not in KEYS:
-                raise self.invalid((key,), unknown_key(key, KEYS))
+                raise self.make_error((key,), explain_unknown_key(key, KEYS))
         setup = tuple(
-            in_order(manifest for field, item in self.items(value, "setup") for manifest in self.manifests(field, item))
+            sort_for_apply(
+                manifest for field, item in self.list_items(value, "setup") for manifest in self.load_manifests(field, item)
+            )
         )
-        steps = tuple(self.step(field, item) for field, item in self.items(value, "steps"))
+        steps = tuple(self.read_step(field, item) for field, item in self.list_items(value, "steps"))
         if not steps:
-            raise self.invalid(("steps",), "expected at least one step, such as `- create: widget.yaml`")
+            raise self.make_error(("steps",), "expected at least one step, such as `- create: widget.yaml`")
         values = [*(item.value for item in setup), *(item.value for item in steps)]
-        kinds = [*KINDS, *(kind for item in values for kind in _defined_by(item))]
+        kinds = [*KINDS, *(kind for item in values for kind in _list_defined_kinds(item))]
         invariants = read_invariants(
-            value.get("invariants"), self.file, lambda *keys: self.origin.line_of("invariants", *keys), taken=PROPERTIES
+            value.get("invariants"), self.file, lambda *keys: self.origin.find_line("invariants", *keys), taken=PROPERTIES
         )
         nodes = value.get("nodes", 3)
         if type(nodes) is not int or not 1 <= nodes <= NODES_MAX:
-            raise self.invalid(("nodes",), f"expected a number from 1 to {NODES_MAX}, got {_got(nodes)}")
+            raise self.make_error(("nodes",), f"expected a number from 1 to {NODES_MAX}, got {_describe_value(nodes)}")
         return Plan(
             self.file,
             setup,
-            self.environment(value.get("environment")),
+            self.read_environment(value.get("environment")),
             nodes,
-            tuple(self.rule(field, item) for field, item in self.items(value, "images")),
+            tuple(self.read_image_rule(field, item) for field, item in self.list_items(value, "images")),
             steps,
-            tuple(self.origin.line_of("steps", number) for number in range(len(steps))),
-            tuple(item.resolved(kinds) for item in invariants),
-            frozenset(self.group(field, item) for field, item in self.items(value, "accept")),
-            self.read_replaced(self.items(value, "replaces")),
+            tuple(self.origin.find_line("steps", number) for number in range(len(steps))),
+            tuple(item.resolve(kinds) for item in invariants),
+            frozenset(self.read_group_id(field, item) for field, item in self.list_items(value, "accept")),
+            self.read_replaced(self.list_items(value, "replaces")),
             self.read_hazards(value.get("hazards")),
             self.read_release(value.get("release")),
         )
@@ -148,142 +150,146 @@ class _Reader(NamedTuple):
         try:
             return None if value is None else Release.parse(value)
         except ValueError as error:
-            raise self.invalid(("release",), str(error)) from None
+            raise self.make_error(("release",), str(error)) from None
 
-    def invalid(self, field: Field, problem: str) -> InvalidInput:
+    def make_error(self, field: Field, problem: str) -> InvalidInput:
         path = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in field).removeprefix(".")
-        return InvalidInput(self.file, self.origin.line_of(*field), f"{path}: {problem}" if path else problem)
+        return InvalidInput(self.file, self.origin.find_line(*field), f"{path}: {problem}" if path else problem)
 
     def require_unique_keys(self, field: Field, document: Document) -> None:
         """Reject duplicate keys. YAML keeps only the last, which would silently drop a step or an invariant."""
         keys = set()
-        for key, member in document.members():
+        for key, member in document.iter_members():
             if key in keys:
-                raise self.invalid((*field, key), "expected this key once")
+                raise self.make_error((*field, key), "expected this key once")
             keys.add(key)
             self.require_unique_keys((*field, key), member)
 
-    def items(self, plan: Mapping[str, Any], key: str) -> list[tuple[Field, Any]]:
+    def list_items(self, plan: Mapping[str, Any], key: str) -> list[tuple[Field, Any]]:
         value = plan.get(key)
         if not isinstance(value, list | None):
             return [((key,), value)]  # A key that takes a list also takes one value.
         return [((key, number), item) for number, item in enumerate(value or ())]
 
-    def text(self, field: Field, value: Any, expected: str) -> str:
+    def read_text(self, field: Field, value: Any, expected: str) -> str:
         if not (isinstance(value, str) and value and "\0" not in value):
-            raise self.invalid(field, f"expected {expected}, got {_got(value)}")
+            raise self.make_error(field, f"expected {expected}, got {_describe_value(value)}")
         return value
 
-    def path(self, field: Field, value: Any) -> str:
-        path = os.path.join(os.path.dirname(self.file) or os.curdir, self.text(field, value, "the name of a file or folder"))
+    def read_path(self, field: Field, value: Any) -> str:
+        path = os.path.join(os.path.dirname(self.file) or os.curdir, self.read_text(field, value, "the name of a file or folder"))
         if not (os.path.isfile(path) or os.path.isdir(path)):
-            raise self.invalid(field, f"expected a file or folder, relative to the plan, but there is no {path}")
+            raise self.make_error(field, f"expected a file or folder, relative to the plan, but there is no {path}")
         return path
 
-    def manifests(self, field: Field, value: Any) -> list[Manifest]:
+    def load_manifests(self, field: Field, value: Any) -> list[Manifest]:
         if isinstance(value, dict):
-            return [Manifest(self.object(field, value), Origin(self.file, self.origin.line_of(*field)))]
-        return read_manifests([self.path(field, value)])
+            return [Manifest(self.read_object(field, value), Origin(self.file, self.origin.find_line(*field)))]
+        return read_manifests([self.read_path(field, value)])
 
-    def environment(self, value: Any) -> dict[str, str]:
+    def read_environment(self, value: Any) -> dict[str, str]:
         if not isinstance(value, dict | None):
-            raise self.invalid(("environment",), f"expected names with values, got {_got(value)}")
+            raise self.make_error(("environment",), f"expected names with values, got {_describe_value(value)}")
         found = {}
         for name, given in (value or {}).items():
             field = ("environment", name)
             if not VARIABLE.fullmatch(name):
-                raise self.invalid(field, "expected a name of letters, digits and _")
+                raise self.make_error(field, "expected a name of letters, digits and _")
             if LOADS_CODE.fullmatch(name):
-                raise self.invalid(
+                raise self.make_error(
                     field, f"a plan may not choose code to run: put it into the command, as `env {name}=... COMMAND`"
                 )
             if LEAVES_CLUSTER.fullmatch(name):
-                raise self.invalid(field, "a plan may not direct the operator to another server")
+                raise self.make_error(field, "a plan may not direct the operator to another server")
             if not isinstance(given, str | int | float) or "\0" in str(given):
-                raise self.invalid(field, f"expected a text, got {_got(given)}")
+                raise self.make_error(field, f"expected a text, got {_describe_value(given)}")
             found[name] = given if isinstance(given, str) else json.dumps(given)
         return found
 
-    def rule(self, field: Field, value: Any) -> Rule:
+    def read_image_rule(self, field: Field, value: Any) -> Rule:
         try:
-            return Rule.parse(self.text(field, value, "PATTERN=BEHAVIOR"))
+            return Rule.parse(self.read_text(field, value, "PATTERN=BEHAVIOR"))
         except ValueError as error:
-            raise self.invalid(field, str(error)) from None
+            raise self.make_error(field, str(error)) from None
 
-    def group(self, field: Field, value: Any) -> str:
+    def read_group_id(self, field: Field, value: Any) -> str:
         if not (isinstance(value, str) and GROUP_ID.fullmatch(value)):
-            raise self.invalid(field, f"expected the id of a group, such as same_state-1a2b3c, got {_got(value)}")
+            raise self.make_error(field, f"expected the id of a group, such as same_state-1a2b3c, got {_describe_value(value)}")
         return value
 
     def read_replaced(self, items: list[tuple[Field, Any]]) -> tuple[str, ...]:
         """Read what the command replaces. A controller may be named by its service account, and gets its name in the flag."""
         names: list[str] = []
         for field, value in items:
-            name = self.text(field, value, "the name of a controller or component")
+            name = self.read_text(field, value, "the name of a controller or component")
             if name in (CONTROLLER_MANAGER, SCHEDULER):
                 names.append(name)
             elif flag_names := find_flag_names(name):
                 names += flag_names
             else:
-                raise self.invalid(field, unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *ACCOUNTS)))
+                raise self.make_error(field, explain_unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *ACCOUNTS)))
         return tuple(dict.fromkeys(names))
 
     def read_hazards(self, value: Any) -> dict[str, Hazard]:
         if not isinstance(value, dict | None):
-            raise self.invalid(("hazards",), f"expected the names of properties with their hazards, got {_got(value)}")
+            raise self.make_error(
+                ("hazards",), f"expected the names of properties with their hazards, got {_describe_value(value)}"
+            )
         return {name: self.read_hazard(("hazards", name), given) for name, given in (value or {}).items()}
 
     def read_hazard(self, field: Field, value: Any) -> Hazard:
         if not isinstance(value, dict):
-            raise self.invalid(field, f"expected `when` and `effect`, got {_got(value)}")
+            raise self.make_error(field, f"expected `when` and `effect`, got {_describe_value(value)}")
         for key in value:
             if key not in Hazard._fields:
-                raise self.invalid((*field, key), unknown_key(key, Hazard._fields))
+                raise self.make_error((*field, key), explain_unknown_key(key, Hazard._fields))
         when = value.get("when")
         conditions: list[Any] = when if isinstance(when, list) and when else [when]
         for condition in conditions:
             if condition not in CONDITIONS:
-                raise self.invalid((*field, "when"), f"expected some of {', '.join(CONDITIONS)}, got {_got(condition)}")
-        see = self.text((*field, "see"), value["see"], "a page or a report") if "see" in value else None
-        return Hazard(frozenset(conditions), self.text((*field, "effect"), value.get("effect"), "a sentence"), see)
+                raise self.make_error(
+                    (*field, "when"), f"expected some of {', '.join(CONDITIONS)}, got {_describe_value(condition)}"
+                )
+        see = self.read_text((*field, "see"), value["see"], "a page or a report") if "see" in value else None
+        return Hazard(frozenset(conditions), self.read_text((*field, "effect"), value.get("effect"), "a sentence"), see)
 
-    def step(self, field: Field, value: Any) -> Step:
+    def read_step(self, field: Field, value: Any) -> Step:
         if not isinstance(value, dict) or len(value) != 1:
-            raise self.invalid(field, f"expected exactly one of {', '.join(VERBS)}, got {_got(value)}")
+            raise self.make_error(field, f"expected exactly one of {', '.join(VERBS)}, got {_describe_value(value)}")
         [(verb, given)] = value.items()
         if verb not in VERBS:
-            raise self.invalid((*field, verb), unknown_key(verb, VERBS))
-        read = self.lost if verb in ("evict", "lose-pod", "lose-node") else self.object
+            raise self.make_error((*field, verb), explain_unknown_key(verb, VERBS))
+        read = self.read_disruption_target if verb in ("evict", "lose-pod", "lose-node") else self.read_object
         target = read((*field, verb), given)
         if verb == "delete" and (policy := target.get("propagationPolicy", POLICIES[0])) not in POLICIES:
-            raise self.invalid((*field, verb, "propagationPolicy"), unknown_value(str(policy), POLICIES))
+            raise self.make_error((*field, verb, "propagationPolicy"), explain_unknown_value(str(policy), POLICIES))
         if "subresource" in target:
-            self.name((*field, verb, "subresource"), target["subresource"])
+            self.read_name((*field, verb, "subresource"), target["subresource"])
             if verb not in ("patch", "apply"):
-                raise self.invalid((*field, verb, "subresource"), "expected it only in `patch` and `apply`")
+                raise self.make_error((*field, verb, "subresource"), "expected it only in `patch` and `apply`")
         return Step(cast(Verb, verb), target)
 
-    def object(self, field: Field, value: Any) -> Object:
+    def read_object(self, field: Field, value: Any) -> Object:
         if isinstance(value, str):
-            manifests = self.manifests(field, value)
+            manifests = self.load_manifests(field, value)
             if len(manifests) != 1:
-                raise self.invalid(field, f"expected one object in {value}, got {len(manifests)}")
+                raise self.make_error(field, f"expected one object in {value}, got {len(manifests)}")
             return manifests[0].value
         if not isinstance(value, dict):
-            raise self.invalid(field, f"expected an object or the name of its file, got {_got(value)}")
+            raise self.make_error(field, f"expected an object or the name of its file, got {_describe_value(value)}")
         metadata = value["metadata"] if isinstance(value.get("metadata"), dict) else {}
-        self.text((*field, "apiVersion"), value.get("apiVersion"), "a group and version")
-        self.name((*field, "kind"), value.get("kind"))
-        self.name((*field, "metadata", "name"), metadata.get("name"))
-        self.name((*field, "metadata", "namespace"), metadata.get("namespace") or "default")
+        self.read_text((*field, "apiVersion"), value.get("apiVersion"), "a group and version")
+        self.read_name((*field, "kind"), value.get("kind"))
+        self.read_name((*field, "metadata", "name"), metadata.get("name"))
+        self.read_name((*field, "metadata", "namespace"), metadata.get("namespace") or "default")
         return value
 
-    def name(self, field: Field, value: Any) -> str:
-        if re.search(r"[/?#%\s]", self.text(field, value, "a name")):
-            raise self.invalid(field, f"expected a name, got {_got(value)}")
+    def read_name(self, field: Field, value: Any) -> str:
+        if re.search(r"[/?#%\s]", self.read_text(field, value, "a name")):
+            raise self.make_error(field, f"expected a name, got {_describe_value(value)}")
         return str(value)
 
-    def lost(self, field: Field, value: Any) -> Object:
+    def read_disruption_target(self, field: Field, value: Any) -> Object:
         """Read the pod that is evicted or lost, or the node: by its name, or by a pod on it."""
         is_node = field[-1] == "lose-node"
         keys = ("name", "pod", "selector") if is_node else ("name", "selector")
@@ -291,24 +297,24 @@ class _Reader(NamedTuple):
         if isinstance(value, dict):
             for key in value:
                 if key not in (*keys, "namespace"):
-                    raise self.invalid((*field, key), unknown_key(key, (*keys, "namespace")))
+                    raise self.make_error((*field, key), explain_unknown_key(key, (*keys, "namespace")))
             given = [key for key in keys if key in value]
         if len(given) != 1:
-            raise self.invalid(field, f"expected exactly one of {', '.join(keys)}, got {_got(value)}")
+            raise self.make_error(field, f"expected exactly one of {', '.join(keys)}, got {_describe_value(value)}")
         [key] = given
         if is_node and key == "name":
-            return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": self.name((*field, key), value[key])}}
-        metadata: Object = {"namespace": self.name((*field, "namespace"), value.get("namespace", "default"))}
+            return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": self.read_name((*field, key), value[key])}}
+        metadata: Object = {"namespace": self.read_name((*field, "namespace"), value.get("namespace", "default"))}
         if key != "selector":
-            metadata["name"] = self.name((*field, key), value[key])
+            metadata["name"] = self.read_name((*field, key), value[key])
         elif isinstance(labels := value[key], dict) and labels and all(isinstance(label, str) for label in labels.values()):
             metadata["labels"] = labels
         else:
-            raise self.invalid((*field, key), f"expected labels with texts as values, got {_got(labels)}")
+            raise self.make_error((*field, key), f"expected labels with texts as values, got {_describe_value(labels)}")
         return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
 
 
-def _defined_by(value: Object) -> Iterator[Kind]:
+def _list_defined_kinds(value: Object) -> Iterator[Kind]:
     """Yield the kind of a CustomResourceDefinition in each version. An incomplete one is reported later, when it is applied."""
     match value:
         case {"kind": "CustomResourceDefinition", "spec": {"group": str(group), "names": names, "versions": [*versions]}}:
@@ -321,5 +327,5 @@ def _defined_by(value: Object) -> Iterator[Kind]:
                         )
 
 
-def _got(value: Any) -> str:
+def _describe_value(value: Any) -> str:
     return "nothing" if value is None else json.dumps(value, ensure_ascii=False)[:60]

@@ -32,7 +32,7 @@ PROPERTIES = (
 GROUP_ID = re.compile(r"[A-Za-z][\w-]*-[0-9a-f]{6}", re.ASCII)
 
 
-def group_id(property_: str, signature: Iterable[str]) -> str:
+def make_group_id(property_: str, signature: Iterable[str]) -> str:
     """Return the id of an effect. Plans store it, so it must not depend on the run, the fault or the step."""
     digest = sha256("\n".join(sorted(set(signature))).encode(errors="replace")).hexdigest()
     return f"{property_}-{digest[:6]}"

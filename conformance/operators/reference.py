@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.masks import RANDOM_MIN, Difference, Expected, Place, get_value
-from kubeproof.conformance.operators.observation import Observation, Observer, subject_of
+from kubeproof.conformance.operators.observation import Observation, Observer, get_written_object
 from kubeproof.conformance.operators.states import OF_SETUP, ORDER, RandomNames, State
 
 
@@ -37,9 +37,9 @@ class Reference(NamedTuple):
     renewed: Mapping[int, Sequence[Place]] = {}
 
     @classmethod
-    def learnt(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:
+    def learn(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:
         """Learn from runs in which no fault has happened. The first must be complete; others may have ended early."""
-        names = RandomNames.learnt([_names(record, literal) for record in records])
+        names = RandomNames.learn([_collect_names(record, literal) for record in records])
         runs = [Observation.of(record, names, literal) for record in records]
         # For each step: the states of ordinary runs, and those of runs that have ended in a step with a slow timer.
         states: list[tuple[list[State], list[State]]] = [([], []) for _ in records[0].states]
@@ -48,7 +48,7 @@ class Reference(NamedTuple):
         cut_short = [sample for sample in records if sample.ending.reason != "completed"]
         timed = frozenset(sample.ending.step for sample in cut_short if sample.longest_silence_s > patience_s)
         for record, run in zip(records, runs, strict=True):
-            counts |= run.counted(authored)
+            counts |= run.count_comparably(authored)
             is_timed = record.ending.reason != "completed" and record.ending.step in timed
             for step, state in enumerate(run.states):
                 if state is not None:
@@ -60,7 +60,7 @@ class Reference(NamedTuple):
         reference = cls(
             literal,
             names,
-            [Expected.learnt(*samples) for samples in states],
+            [Expected.learn(*samples) for samples in states],
             authored,
             counts,
             frozenset(name for run in runs for name in run.newer),
@@ -68,14 +68,14 @@ class Reference(NamedTuple):
             timed=timed,
         )
         return reference._replace(
-            regenerated=frozenset(place for run in runs for place in reference.regenerated_in(run)),
+            regenerated=frozenset(place for run in runs for place in reference.find_regenerated(run)),
             renewed={step: [*reference._find_renewed(step, runs)] for step in range(1, len(states))},
         )
 
     def _find_renewed(self, step: int, runs: Sequence[Observation]) -> Iterator[Place]:
         """Yield the random fields whose value changes in this step in every run."""
         pairs = [run.states[step - 1 : step + 1] for run in runs if len(run.states) > step]
-        for place, mask in self.expected[step].masks():
+        for place, mask in self.expected[step].list_masks():
             name, path = place
             if not mask.pattern or name not in self.authored or path[0] == "status" or path[-1] == ORDER:
                 continue
@@ -88,35 +88,35 @@ class Reference(NamedTuple):
         before = self.expected[step - 1].shapes.get(difference.object) if step and difference.path else None
         return before is not None and any(fields.get(difference.path) == difference.got for fields in before.objects)
 
-    def written_last(self, record: Record) -> set[str]:
+    def find_last_written(self, record: Record) -> set[str]:
         """Return the names of the objects that were written in the last step of a run."""
         observer = Observer(self.random_names, self.literal)
         found = set()
         for write in record.writes:
             observer.follow(write)
             if write.step == record.ending.step:
-                name = observer.normaliser.name(subject_of(write))
+                name = observer.normaliser.normalise_name(get_written_object(write))
                 found |= {name, name + OF_SETUP}
         return found
 
-    def regenerated_in(self, run: Observation) -> Iterator[Place]:
+    def find_regenerated(self, run: Observation) -> Iterator[Place]:
         """Yield the fields in which the operator has replaced a random value, such as a password. Masks would hide that."""
         for (name, path), old, new in run.rewrites:
             masks = [state.shapes[name].masks.get(path) for state in self.expected if name in state.shapes]
-            parts = [part for mask in masks if mask for part in mask.random_parts(old)]
+            parts = [part for mask in masks if mask for part in mask.extract_random_parts(old)]
             if any(len(part) >= RANDOM_MIN and part not in new for part in parts):
                 yield name, path
 
-    def masks(self) -> list[str]:
+    def describe_masks(self) -> list[str]:
         """Return a line of text for everything that is masked."""
         names = [f"names of the kind {kind} that match {pattern}" for kind, pattern in self.random_names.patterns]
-        return [*names, *sorted({text for state in self.expected for text in state.described()})]
+        return [*names, *sorted({text for state in self.expected for text in state.describe_masks()})]
 
 
-def _names(record: Record, literal: str) -> set[tuple[str, str]]:
+def _collect_names(record: Record, literal: str) -> set[tuple[str, str]]:
     observer = Observer(RandomNames(), literal)
     found = set()
     for write in record.writes:
         observer.follow(write)
-        found.add((subject_of(write)["kind"], observer.normaliser.short_name(subject_of(write))))
+        found.add((get_written_object(write)["kind"], observer.normaliser.normalise_short_name(get_written_object(write))))
     return found

@@ -19,12 +19,12 @@ from ipaddress import ip_address
 from pathlib import Path
 
 from kubeproof.conformance.operators.campaign import Campaign
-from kubeproof.conformance.operators.groups import by_cause, explained, simplest, timeline
+from kubeproof.conformance.operators.groups import cluster_by_cause, explain_group, find_simplest, merge_timeline
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, ORDERS, Point
 from kubeproof.conformance.operators.learning import OperatorCampaign
 from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.operators.oracles import request_of
+from kubeproof.conformance.operators.oracles import format_denied_request
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, PROPERTIES
 from kubeproof.conformance.run.details.campaign import (
@@ -35,13 +35,13 @@ from kubeproof.conformance.run.details.campaign import (
     FailureGroup,
     PlanViolation,
 )
-from kubeproof.conformance.run.extras import how_to_get
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.extras import format_install_command
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import ENDED_EARLY, judged_as
+from kubeproof.conformance.run.properties import ENDED_EARLY, record_verdicts
 from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.executor import WorkerLost
 
 KIND = "operator"
@@ -59,7 +59,7 @@ def check_operator(file: str, command: Sequence[str], options: Options, limits: 
         raise InvalidInput(file, None, "hazards: only `kubeproof conform` reads them; for an operator, use `accept`")
     campaign = OperatorCampaign(plan, command, options, limits)
     result = run_campaign(campaign, KIND)
-    return replace(result, details=result.details | _properties(campaign, result.verdict, result.message))
+    return replace(result, details=result.details | _decide_properties(campaign, result.verdict, result.message))
 
 
 def run_campaign(campaign: Campaign, kind: str) -> Result:
@@ -72,89 +72,93 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         except OSError as error:
             raise InvalidInput("--out", None, f"cannot create {options.out}: {error.strerror}") from None
     if not all(map(find_spec, ("cryptography", "httptools", "psutil", "uvicorn"))):
-        raise InvalidInput(f"kubeproof {kind}", None, f"needs the extra `server`: {how_to_get('server')}")
+        raise InvalidInput(f"kubeproof {kind}", None, f"needs the extra `server`: {format_install_command('server')}")
     interruption = None
     try:
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
         interruption = str(reason)
     groups = []
-    for members, *others in by_cause(campaign.ledger.groups().values()):
-        group = _group(campaign, members)
-        group.related = [_group(campaign, other) for other in others]
+    for members, *others in cluster_by_cause(campaign.ledger.group_failures().values()):
+        group = _report_group(campaign, members)
+        group.related = [_report_group(campaign, other) for other in others]
         groups.append(group)
     groups.sort(key=lambda group: group.verdict is not Verdict.VIOLATED)
     violated = [group for group in groups if group.verdict is Verdict.VIOLATED]
-    gaps = [*_gaps(campaign, interruption, len(groups) - len(violated))]
+    gaps = [*_list_gaps(campaign, interruption, len(groups) - len(violated))]
     if violated:
         verdict = Verdict.VIOLATED
     elif gaps:
         verdict = Verdict.UNKNOWN
     else:
         verdict = Verdict.HOLDS
-    covered = _covered(campaign)
+    covered = _describe_coverage(campaign)
     if violated:
-        message = _caused(violated[0]) + (f" (and {counted(len(violated) - 1, 'more group')})" if violated[1:] else "")
+        message = _describe_failure(violated[0]) + (
+            f" (and {format_count(len(violated) - 1, 'more group')})" if violated[1:] else ""
+        )
     else:
         message = "; ".join(gaps) or f"{campaign.operator.title} withstands {covered}"
-    entries = campaign.ledger.having(*DECIDED)
+    entries = campaign.ledger.list_with_status(*DECIDED)
     details = CampaignDetails(
         release=campaign.operator.release.label,
         tests=len(entries),
-        failed=len(campaign.ledger.having(Status.FAILED, Status.CONFIRMED)),
+        failed=len(campaign.ledger.list_with_status(Status.FAILED, Status.CONFIRMED)),
         groups=groups,
         covered=covered,
         gaps=gaps,
         coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
-        not_reached=[str(entry.case) for entry in campaign.ledger.having(Status.NOT_REACHED)],
-        accepted=_accepted(entries),
-        denied=_denied(campaign),
-        masks=campaign.reference.masks(),
-        notes=[*_notes(campaign, is_complete=not gaps and not violated)],
+        not_reached=[str(entry.case) for entry in campaign.ledger.list_with_status(Status.NOT_REACHED)],
+        accepted=_list_accepted(entries),
+        denied=_list_denied(campaign),
+        masks=campaign.reference.describe_masks(),
+        notes=[*_list_notes(campaign, is_complete=not gaps and not violated)],
         runs=campaign.runs,
         processor_seconds=round(campaign.processor_s, 2),
-        violations=[_violation(campaign, group) for group in violated],
+        violations=[_locate_violation(campaign, group) for group in violated],
     )
     first = violated[0].property if violated else None
     return Result(campaign.plan.file, kind, verdict, first, message, time.perf_counter() - started, details)
 
 
-def _group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
+def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
     """Explain a group, and write its whole timeline with the operator's log if there is a folder for that."""
-    first = simplest(members)
-    group = explained(members, shlex.join(campaign.replay_words(first.case)))
+    first = find_simplest(members)
+    group = explain_group(members, shlex.join(campaign.build_replay_command(first.case)))
     if campaign.options.out is not None and first.failure:
         group.file = str(Path(campaign.options.out, f"{group.id}.txt"))
-        events = (f"step {event.step}  {event.kind:<8}  {event.text}" for event in timeline(first.failure.record))
-        with replacing(group.file) as file:
-            file.write(escape("\n".join([_caused(group), group.replay, "", *events, ""])).encode(errors="replace"))
+        events = (f"step {event.step}  {event.kind:<8}  {event.text}" for event in merge_timeline(first.failure.record))
+        with write_atomically(group.file) as file:
+            file.write(escape("\n".join([_describe_failure(group), group.replay, "", *events, ""])).encode(errors="replace"))
     return group
 
 
-def _caused(group: FailureGroup) -> str:
+def _describe_failure(group: FailureGroup) -> str:
     return f"{group.effect}, " + (f"if {group.fault}" if group.fault else "without any fault")
 
 
-def _violation(campaign: Campaign, group: FailureGroup) -> PlanViolation:
+def _locate_violation(campaign: Campaign, group: FailureGroup) -> PlanViolation:
     """Return a group as a violation at the plan's line that CI systems should mark: that of its invariant or its step."""
     plan = campaign.plan
     lines = [invariant.line for invariant in plan.invariants if invariant.name == group.property]
-    related = [f"related: {_caused(other)} [{other.id}]" for other in group.related or ()]
+    related = [f"related: {_describe_failure(other)} [{other.id}]" for other in group.related or ()]
     explanation = [*group.diff[:DIFF_LINES], f"replay: {group.replay}", *related]
     return PlanViolation(
         property=group.property,
-        message=f"{_caused(group)} [{group.id}]",
+        message=f"{_describe_failure(group)} [{group.id}]",
         file=plan.file,
         line=lines[0] if lines else plan.lines[max(1, group.step or 0) - 1],
         evidence=[ExplanationLine(None, text) for text in explanation],
     )
 
 
-def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Iterator[str]:
+def _list_gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Iterator[str]:
     """Yield the reasons for which the result cannot be `holds`."""
     ledger = campaign.ledger
     if interruption:
-        done = f"after {len(ledger.having(*DECIDED)):,} of {counted(len(ledger.entries), 'test')}; --resume continues"
+        done = (
+            f"after {len(ledger.list_with_status(*DECIDED)):,} of {format_count(len(ledger.entries), 'test')}; --resume continues"
+        )
         yield f"{interruption} {done if ledger.entries else 'before the fault-free runs had finished'}"
     if campaign.stopped_by:
         yield f"no fault was tried, since {campaign.stopped_by}"
@@ -163,9 +167,9 @@ def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Ite
             yield f"without any fault, {doubt.effect} (if that is intended: --accept {doubt.id})"
     if unconfirmed:
         reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
-        yield f"{counted(unconfirmed, 'group')} of tests failed {reason}"
-    if missed := [entry for entry in ledger.having(Status.NOT_REACHED) if not _is_repetition(entry.case, campaign)]:
-        yield f"the faults of {counted(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
+        yield f"{format_count(unconfirmed, 'group')} of tests failed {reason}"
+    if missed := [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not _is_repetition(entry.case, campaign)]:
+        yield f"the faults of {format_count(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
     if not campaign.applicable:
         return
     tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point and fault.kind in AT_WRITES}
@@ -186,7 +190,9 @@ def _is_repetition(case: Case, campaign: Campaign) -> bool:
     fault = case.faults[0] if len(case.faults) == 1 else None
     if not (fault and fault.point and fault.kind in AT_REQUESTS):
         return False
-    tested = (other for entry in campaign.ledger.having(*DECIDED) for other in entry.case.faults if other.kind == fault.kind)
+    tested = (
+        other for entry in campaign.ledger.list_with_status(*DECIDED) for other in entry.case.faults if other.kind == fault.kind
+    )
     return any(other.point and other.point[:3] == fault.point[:3] for other in tested)
 
 
@@ -196,46 +202,46 @@ def _is_alike(point: Point, tested: Point) -> bool:
     return (point.verb, point.resource) == (tested.verb, tested.resource) and is_named_alike
 
 
-def _covered(campaign: Campaign) -> str:
-    cases = [entry.case for entry in campaign.ledger.having(*DECIDED)]
+def _describe_coverage(campaign: Campaign) -> str:
+    cases = [entry.case for entry in campaign.ledger.list_with_status(*DECIDED)]
     singles = {case.faults[0] for case in cases if len(case.faults) == 1}
     by_noun: dict[str, set[object]] = {
         "write": {fault.point for fault in singles if fault.kind in AT_WRITES},
         "request": {fault.point for fault in singles if fault.kind in AT_REQUESTS},
         "step": {fault.step for fault in singles if not fault.point},
     }
-    places = listed(counted(len(targets), noun) for noun, targets in by_noun.items() if targets)
+    places = join_with_and(format_count(len(targets), noun) for noun, targets in by_noun.items() if targets)
     pairs = len({case.faults for case in cases if len(case.faults) > 1})
-    orders = counted(len({case.order for case in cases if case.faults or not singles}), "order")
+    orders = format_count(len({case.order for case in cases if case.faults or not singles}), "order")
     selected = len([case for case in campaign.ledger.entries if case.faults])
     parts = []
     if singles:
         with_faults = len([case for case in cases if case.faults])
-        parts.append(f"{counted(with_faults, 'test')} with faults")
+        parts.append(f"{format_count(with_faults, 'test')} with faults")
         parts.append(f"{len(cases) - with_faults} without")
     if selected < len(campaign.applicable):
         parts.append(f"{len(campaign.applicable) - selected:,} not selected")
     if campaign.unsampled:
         parts.append(f"{campaign.unsampled:,} not sampled")
-    text = f"{counted(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault"
+    text = f"{format_count(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault"
     if pairs:
-        text += f" and {counted(pairs, 'pair')} of faults, the closest first"
+        text += f" and {format_count(pairs, 'pair')} of faults, the closest first"
     text += f", in {orders} of the built-in controllers"
     if parts:
         text += f" ({', '.join(parts)})"
     return f"{text}; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
 
 
-def _accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
+def _list_accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
     found = [pair for entry in entries if entry.passed for pair in entry.passed.accepted]
     effects = dict(reversed(found))
     return [
-        AcceptedEffect(id_, effects[id_], count, f"{id_}: {effects[id_]} ({counted(count, 'test')})")
+        AcceptedEffect(id_, effects[id_], count, f"{id_}: {effects[id_]} ({format_count(count, 'test')})")
         for id_, count in Counter(id_ for id_, _ in found).items()
     ]
 
 
-def _denied(campaign: Campaign) -> list[DeniedRequest]:
+def _list_denied(campaign: Campaign) -> list[DeniedRequest]:
     """Return each denied request, with the simplest test in which the operator has sent it."""
     found: dict[tuple[str, str], DeniedRequest] = {}
     for entry in campaign.ledger.entries.values():
@@ -248,7 +254,7 @@ def _denied(campaign: Campaign) -> list[DeniedRequest]:
         else:
             continue
         for denial in denials:
-            request = request_of(denial)
+            request = format_denied_request(denial)
             fault = str(entry.case) if entry.case.faults else None
             message = request + (f" in {denial.namespace}" if denial.namespace else "")
             if fault:
@@ -258,16 +264,18 @@ def _denied(campaign: Campaign) -> list[DeniedRequest]:
     return [*found.values()]
 
 
-def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
+def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     """Yield remarks that do not affect the verdict, such as faults that did not apply and harmless differences."""
     passes = [entry.passed for entry in campaign.ledger.entries.values() if entry.passed]
     for note, count in sorted(Counter(note for passed in passes for note in passed.notes).items()):
-        yield f"{note} ({counted(count, 'test')})"
+        yield f"{note} ({format_count(count, 'test')})"
     if campaign.unsampled:
-        unsampled = counted(campaign.unsampled, "test")
+        unsampled = format_count(campaign.unsampled, "test")
         yield f"`fail-read`, `next-step`, `touch` and batches are sampled, repetitions last: `--only .` runs {unsampled} more"
-    if missed := [entry.case for entry in campaign.ledger.having(Status.NOT_REACHED) if _is_repetition(entry.case, campaign)]:
-        yield f"repeated requests did not occur again in {counted(len(missed), 'test')}, such as `{missed[0]}`"
+    if missed := [
+        entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if _is_repetition(entry.case, campaign)
+    ]:
+        yield f"repeated requests did not occur again in {format_count(len(missed), 'test')}, such as `{missed[0]}`"
     samples = campaign.samples
     for order in ORDERS:
         runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
@@ -279,7 +287,9 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
             yield f"writes that only some fault-free runs have got no faults, such as one {verb} of {resource} in step {step}"
             break
     failed = [
-        entry.failure.record for entry in campaign.ledger.having(Status.CONFIRMED) if entry.failure and not entry.case.faults
+        entry.failure.record
+        for entry in campaign.ledger.list_with_status(Status.CONFIRMED)
+        if entry.failure and not entry.case.faults
     ]
     if failed and not campaign.reference.expected:
         yield "what fails without a fault is not counted again in the tests with faults"
@@ -292,27 +302,28 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     records = [*samples, *filter(None, [campaign.probe])]
     yield from dict.fromkeys(warning for record in records for warning in record.warnings)
     if campaign.probe and campaign.probe.fixed_ports:
-        ports = listed(map(str, campaign.probe.fixed_ports))
+        ports = join_with_and(map(str, campaign.probe.fixed_ports))
         yield f"tests ran one at a time, since the operator listens on port {ports}: give it {{port}}, or disable that listener"
     if addresses := sorted(
         {address for record in records for address, _ in record.listeners if not ip_address(address).is_loopback}
     ):
-        yield f"{campaign.operator.title} listens on {listed(addresses)}, which other machines can reach: bind it to 127.0.0.1"
+        listeners = join_with_and(addresses)
+        yield f"{campaign.operator.title} listens on {listeners}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
         unused -= {doubt.id for doubt in campaign.list_doubts()}
         yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
     if campaign.resumed:
-        yield f"{counted(campaign.resumed, 'test')} passed in an interrupted run"
+        yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"
 
 
-def _properties(campaign: Campaign, verdict: Verdict, message: str) -> Details:
+def _decide_properties(campaign: Campaign, verdict: Verdict, message: str) -> Details:
     names = [*PROPERTIES, *(invariant.name for invariant in campaign.plan.invariants), *sorted(campaign.checked_rules)]
-    failures = [entry.failure for entry in campaign.ledger.having(Status.CONFIRMED) if entry.failure]
+    failures = [entry.failure for entry in campaign.ledger.list_with_status(Status.CONFIRMED) if entry.failure]
     violated = [finding.property for failure in failures for finding in failure.findings]
     reason = f"{ENDED_EARLY}: a test stops at its first violation" if violated else message
     lacking = {} if verdict is Verdict.HOLDS else dict.fromkeys(names, reason)
     lacking |= campaign.unchecked_rules
     if not campaign.options.service_account:
         lacking[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"
-    return judged_as([name for name in names if name not in lacking], violated, lacking)
+    return record_verdicts([name for name in names if name not in lacking], violated, lacking)

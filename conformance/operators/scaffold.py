@@ -36,7 +36,7 @@ PLAN = "plan.yaml"
 SETUP = "plan-setup.yaml"
 DEFAULT = "config/default"
 COMMAND = ("bin/manager", "--metrics-bind-address=0", "--health-probe-bind-address=0")
-OF_LISTENERS = re.compile(r"--(metrics-[\w-]+|health-probe-bind-address)(=.*)?")
+LISTENER_FLAGS = re.compile(r"--(metrics-[\w-]+|health-probe-bind-address)(=.*)?")
 CONFIGURATION = """\
 # Where the operator gets no pod, as on macOS, remove --leader-elect.
 operators = [
@@ -65,7 +65,7 @@ class FirstPlan(NamedTuple):
         return CONFIGURATION.format(plan=PLAN, command=json.dumps(shlex.join(self.command), ensure_ascii=False), account=account)
 
 
-def first_plan(folder: Path) -> FirstPlan | None:
+def generate_first_plan(folder: Path) -> FirstPlan | None:
     """Return a plan for this repository, or None unless config/samples has a sample of a kind that it defines."""
     if not (folder / "config/samples").is_dir():
         return None
@@ -73,18 +73,18 @@ def first_plan(folder: Path) -> FirstPlan | None:
     objects = _render(folder, notes) or _gather(folder)
     definitions = {kind: value for value in objects if (kind := _find_defined(value))}
     samples: dict[tuple[str, ...], tuple[object, Object]] = {}
-    for name, values in _files(folder, "config/samples", lambda value: _name_kind(value) in definitions):
+    for name, values in _find_files(folder, "config/samples", lambda value: _get_group_kind(value) in definitions):
         for value in values:  # samples of several versions are often the same object
             # A step can refer to a file only if that has a single object. Otherwise the object is inlined.
             source = value if values[1:] else name
             if (postponed := postpone_schedules(value)) != value:
                 notes.append(f"the schedule in {name} is postponed, so what it starts is not tested: the clock would decide")
                 source = postponed
-            samples.setdefault((value["kind"], _namespace(value), value["metadata"]["name"]), (source, value))
+            samples.setdefault((value["kind"], _get_namespace(value), value["metadata"]["name"]), (source, value))
     if not samples:
         return None
     sources = [source for source, _ in samples.values()]
-    patches = [patch for _, value in samples.values() if (patch := _change(value, definitions[_name_kind(value)]))]
+    patches = [patch for _, value in samples.values() if (patch := _make_patch_step(value, definitions[_get_group_kind(value)]))]
     if not patches:
         notes.append("no field of a sample is known to allow a change: add a `patch` step")
     phases = (("create", sources), ("patch", patches), ("delete", sources[::-1]), ("create", sources))
@@ -126,16 +126,19 @@ def _gather(folder: Path) -> list[Object]:
         "config/manager": lambda value: value["kind"] in ("Namespace", "Deployment"),
     }
     objects = [
-        value for subfolder, is_wanted in wanted.items() for _, values in _files(folder, subfolder, is_wanted) for value in values
+        value
+        for subfolder, is_wanted in wanted.items()
+        for _, values in _find_files(folder, subfolder, is_wanted)
+        for value in values
     ]
-    namespace = next((_namespace(value) for value in objects if value["kind"] == "ServiceAccount"), "default")
+    namespace = next((_get_namespace(value) for value in objects if value["kind"] == "ServiceAccount"), "default")
     for value in objects:
         if value["kind"] in ("Role", "RoleBinding"):
             value["metadata"].setdefault("namespace", namespace)
     return objects
 
 
-def _files(folder: Path, subfolder: str, is_wanted: Callable[[Object], bool]) -> Iterator[tuple[str, list[Object]]]:
+def _find_files(folder: Path, subfolder: str, is_wanted: Callable[[Object], bool]) -> Iterator[tuple[str, list[Object]]]:
     """Yield the files that contain only wanted objects. This skips the kustomizations and patches in the same folders."""
     for path in sorted(path for path in (folder / subfolder).rglob("*") if path.suffix in (".yaml", ".yml") and path.is_file()):
         try:
@@ -146,7 +149,7 @@ def _files(folder: Path, subfolder: str, is_wanted: Callable[[Object], bool]) ->
             yield path.relative_to(folder).as_posix(), values
 
 
-def _change(sample: Object, definition: Object) -> Object | None:
+def _make_patch_step(sample: Object, definition: Object) -> Object | None:
     """Return the object of a `patch` step."""
     for version in items(definition, "spec", "versions"):
         schema = at(version, "schema", "openAPIV3Schema", "properties", "spec")
@@ -160,10 +163,10 @@ def _change(sample: Object, definition: Object) -> Object | None:
 def _define_missing(setup: Sequence[Object], samples: Sequence[Object]) -> Iterator[Object]:
     """Yield the namespaces that objects need, and definitions for kinds of other projects, such as cert-manager."""
     present = {item["metadata"]["name"] for item in setup if item["kind"] == "Namespace"}
-    for name in sorted({*map(_namespace, [*setup, *samples])} - EXISTING_NAMESPACES - present):
+    for name in sorted({*map(_get_namespace, [*setup, *samples])} - EXISTING_NAMESPACES - present):
         yield {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
     known = {(kind.group, kind.name) for kind in KINDS} | {*map(_find_defined, setup)}
-    for (group, kind), value in {_name_kind(item): item for item in setup}.items():
+    for (group, kind), value in {_get_group_kind(item): item for item in setup}.items():
         if (group, kind) in known or "." not in group:
             continue
         # Guess the English plural: class becomes classes, and policy becomes policies.
@@ -199,7 +202,7 @@ def _make_command(container: Object) -> list[str]:
     is_dropped = False
     for argument in map(str, items(container, "args")):
         if argument.startswith("-"):
-            is_dropped = bool(OF_LISTENERS.fullmatch(argument))
+            is_dropped = bool(LISTENER_FLAGS.fullmatch(argument))
         if not is_dropped:
             command.append(argument.replace("/tmp/k8s-webhook-server/serving-certs", "{certificates}"))
     return command
@@ -221,7 +224,7 @@ def _find_account(objects: Sequence[Object], deployment: Object) -> str | None:
     accounts = [value for value in objects if value["kind"] == "ServiceAccount"]
     if name := at(deployment, "spec", "template", "spec", "serviceAccountName"):
         accounts = [account for account in accounts if account["metadata"]["name"] == name]
-    return f"{_namespace(accounts[0])}/{accounts[0]['metadata']['name']}" if len(accounts) == 1 else None
+    return f"{_get_namespace(accounts[0])}/{accounts[0]['metadata']['name']}" if len(accounts) == 1 else None
 
 
 def _find_defined(value: Object) -> tuple[str, str] | None:
@@ -231,9 +234,9 @@ def _find_defined(value: Object) -> tuple[str, str] | None:
     return None
 
 
-def _name_kind(value: Object) -> tuple[str, str]:
+def _get_group_kind(value: Object) -> tuple[str, str]:
     return value["apiVersion"].rpartition("/")[0], value["kind"]
 
 
-def _namespace(value: Object) -> str:
+def _get_namespace(value: Object) -> str:
     return str(value["metadata"].get("namespace") or "default")

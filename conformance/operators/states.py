@@ -19,7 +19,7 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.sentences import named
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.strategy import Object
 
 Path = tuple[str, ...]
@@ -40,7 +40,7 @@ ORDER = "[order]"
 OF_SETUP = " of the setup"
 """Ends the name of an object that existed before the operator started. A state has only what has changed in it."""
 DAY_S = 86_400
-WORDS = frozenset({"args", "command"})
+ARGUMENT_LISTS = frozenset({"args", "command"})
 """The items of these lists mean nothing by themselves. All others are compared one by one, in any order."""
 ORDERED = frozenset(
     {"containers", "initContainers", "env", "envFrom", "sources", "nameservers", "searches", "ipFamilies"}
@@ -95,7 +95,7 @@ class RandomNames(NamedTuple):
     fixed: frozenset[tuple[str, str]] = frozenset()
 
     @classmethod
-    def learnt(cls, runs: Sequence[set[tuple[str, str]]]) -> RandomNames:
+    def learn(cls, runs: Sequence[set[tuple[str, str]]]) -> RandomNames:
         """Learn from the kinds and names in fault-free runs. A word that only one run uses is random."""
         words = Counter(word for run in runs for word in {word for _, name in run for word in _WORD.findall(name)})
         found: Counter[tuple[str, str]] = Counter()
@@ -106,7 +106,7 @@ class RandomNames(NamedTuple):
         patterns = [pair for pair, count in found.items() if count > 1]
         return cls(tuple(sorted(patterns, key=lambda pair: (pair[1].count("*"), pair))), fixed)
 
-    def pattern_of(self, kind: str, name: str) -> str:
+    def find_pattern(self, kind: str, name: str) -> str:
         """Return the most specific pattern that a name matches, or else the name."""
         if (kind, name) in self.fixed:
             return name
@@ -147,14 +147,14 @@ class Normaliser:
 
     def observe(self, value: Object) -> None:
         """Remember the name, the uid and the addresses of an object."""
-        if revision := _revision(value):
-            self._alias(revision.hash, HASH)
-        name = self.name(value)
-        for text, what in _identifiers(value):
+        if revision := _find_revision(value):
+            self._set_alias(revision.hash, HASH)
+        name = self.normalise_name(value)
+        for text, what in _list_identifiers(value):
             if text not in self._aliases or what == "address":  # addresses are used again
-                self._alias(text, f"<{what} of {name}>")
+                self._set_alias(text, f"<{what} of {name}>")
 
-    def short_name(self, value: Object) -> str:
+    def normalise_short_name(self, value: Object) -> str:
         """Return the name in the metadata, with `*` for its random part."""
         kind = value["kind"]
         metadata = value["metadata"]
@@ -163,21 +163,23 @@ class Normaliser:
         if (kind, name) not in self._names or not name:
             # The server shortens the prefix to 58 characters, and adds five (k8s.io/apiserver, pkg/storage/names).
             is_generated = prefix and (not name or name[:-5] == prefix[:58])
-            plain = self._text(prefix) + "*" if is_generated else self._text(name)
-            self._names[kind, name] = alias = self._random_names.pattern_of(kind, plain)
+            plain = self._normalise_text(prefix) + "*" if is_generated else self._normalise_text(name)
+            self._names[kind, name] = alias = self._random_names.find_pattern(kind, plain)
             if name and (is_generated or alias != plain):
-                self._alias(name, alias)
+                self._set_alias(name, alias)
         return self._names[kind, name]
 
-    def name(self, value: Object) -> str:
+    def normalise_name(self, value: Object) -> str:
         """Return the normalised name of an object, with its kind and namespace."""
-        return named(value["kind"], self.short_name(value), self._text(value["metadata"].get("namespace") or ""))
+        return format_object_name(
+            value["kind"], self.normalise_short_name(value), self._normalise_text(value["metadata"].get("namespace") or "")
+        )
 
-    def state(self, objects: Iterable[tuple[Object | None, Object | None]]) -> State:
+    def normalise_state(self, objects: Iterable[tuple[Object | None, Object | None]]) -> State:
         """Return the normalised state. Each object is given as it was after the setup and as it is now, with None for absent."""
         pairs = [*objects]
-        alive = {text for _, now in pairs if now for text in (now["metadata"]["name"], *dict(_identifiers(now)))}
-        revisions = sorted(filter(None, (_revision(now) for _, now in pairs if now)))
+        alive = {text for _, now in pairs if now for text in (now["metadata"]["name"], *dict(_list_identifiers(now)))}
+        revisions = sorted(filter(None, (_find_revision(now) for _, now in pairs if now)))
         # The revisions are sorted, so this keeps the hash of each workload's current template.
         alive |= {*{revision.owner: revision.hash for revision in revisions}.values()}
         if alive != self._alive:
@@ -186,18 +188,18 @@ class Normaliser:
         found: State = {}
         for initial, now in pairs:
             if now and not initial and not is_derived(now):
-                name = self.name(now)
+                name = self.normalise_name(now)
                 if id(now) not in self._fields:
-                    self._fields[id(now)] = now, self._with_rollout(now, self.fields(now, alive))
+                    self._fields[id(now)] = now, self._add_rollout(now, self.flatten(now, alive))
                 fields = self._fields[id(now)][1]
                 if name in self.restarts:
                     fields = fields | {ROLLOUT: self.restarts[name]}
                 found.setdefault(name, []).append(fields)
-            elif initial and not is_derived(initial) and (changes := self._changes(initial, now, alive)):
-                found[self.name(initial) + OF_SETUP] = [changes]
+            elif initial and not is_derived(initial) and (changes := self._diff_against_setup(initial, now, alive)):
+                found[self.normalise_name(initial) + OF_SETUP] = [changes]
         return found
 
-    def fields(self, value: Object, alive: set[str] | None = None) -> Fields:
+    def flatten(self, value: Object, alive: set[str] | None = None) -> Fields:
         """Return an object's normalised values by path. Identifiers that are not in `alive` are marked deleted or outdated."""
         if value["kind"] == "Secret":
             decoded = {key: base64.b64decode(text or "").decode("latin-1") for key, text in (value.get("data") or {}).items()}
@@ -207,42 +209,42 @@ class Normaliser:
         generation = value["metadata"].get("generation")
         placement = PLACEMENT if value["kind"] == "Pod" else ()
 
-        def normalised(part: Any, path: Path) -> Any:
+        def normalise(part: Any, path: Path) -> Any:
             key = path[-1] if path else ""
             if part and (_is_assigned(key) or path in placement):
                 return "<assigned>"
             if isinstance(part, str):
-                return self._text(part, alive)
+                return self._normalise_text(part, alive)
             if isinstance(part, dict):
                 kept = {name: child for name, child in part.items() if len(path) > 1 or ".".join((*path, name)) not in OMITTED}
-                return {self._text(name): normalised(child, (*path, name)) for name, child in kept.items()}
+                return {self._normalise_text(name): normalise(child, (*path, name)) for name, child in kept.items()}
             if isinstance(part, list):
-                return [normalised(child, path) for child in part]
+                return [normalise(child, path) for child in part]
             if type(part) is int and path[0] == "status" and key.lower().endswith("generation"):
                 return CURRENT if part == generation else EARLIER
             if type(part) in (int, float):
                 # A large number may be a Unix timestamp.
-                return TIME if part > 1e9 and self._text(str(part)) == TIME else part
+                return TIME if part > 1e9 and self._normalise_text(str(part)) == TIME else part
             return part
 
-        found = dict(_leaves(normalised(value, ()), (), () if value["kind"] in ADDITIVE else ORDERED))
+        found = dict(_walk_leaves(normalise(value, ()), (), () if value["kind"] in ADDITIVE else ORDERED))
         found.pop(("metadata", "name"), None)
         for start in BOOKKEEPING.get((value["apiVersion"], value["kind"]), ()):
             found = {path: leaf for path, leaf in found.items() if path[: len(start)] != start}
         return found
 
-    def _changes(self, initial: Object, now: Object | None, alive: set[str]) -> Fields:
+    def _diff_against_setup(self, initial: Object, now: Object | None, alive: set[str]) -> Fields:
         if now is None:
             return {("exists",): False}
-        before = self.fields(initial, {*alive, *dict(_identifiers(initial))})
-        after = self.fields(now, alive)
-        return self._with_rollout(now, {path: after.get(path, "<removed>") for path, _ in before.items() ^ after.items()})
+        before = self.flatten(initial, {*alive, *dict(_list_identifiers(initial))})
+        after = self.flatten(now, alive)
+        return self._add_rollout(now, {path: after.get(path, "<removed>") for path, _ in before.items() ^ after.items()})
 
-    def _with_rollout(self, value: Object, fields: Fields) -> Fields:
+    def _add_rollout(self, value: Object, fields: Fields) -> Fields:
         step = self.rollouts.get(value["metadata"].get("uid", ""))
         return fields if step is None else fields | {ROLLOUT: step}
 
-    def _alias(self, text: str, alias: str) -> None:
+    def _set_alias(self, text: str, alias: str) -> None:
         """Register the replacement for an identifier, and invalidate the cached results that it affects."""
         if text not in self._aliases:
             self._texts = {cached: pieces for cached, pieces in self._texts.items() if text not in cached}
@@ -250,22 +252,26 @@ class Normaliser:
             self._aliases[text] = alias
             self._fields = {}
 
-    def _text(self, text: str, alive: set[str] | None = None) -> str:
+    def _normalise_text(self, text: str, alive: set[str] | None = None) -> str:
         if len(text) < 5:
             return text
         if (pieces := self._texts.get(text)) is None:
-            pieces = self._texts[text] = _cut(text, [identifier for identifier in self._aliases if identifier in text])
+            pieces = self._texts[text] = _split_at_identifiers(
+                text, [identifier for identifier in self._aliases if identifier in text]
+            )
         if len(pieces) > 1:
-            text = "".join(self._reference(piece, alive) if number % 2 else piece for number, piece in enumerate(pieces))
-        return _TIMES.sub(self._time, _TOKEN_VOLUME.sub("kube-api-access-*", text)) if _may_be_made_up(text) else text
+            text = "".join(self._replace_identifier(piece, alive) if number % 2 else piece for number, piece in enumerate(pieces))
+        return (
+            _TIMES.sub(self._replace_time, _TOKEN_VOLUME.sub("kube-api-access-*", text)) if _may_vary_between_runs(text) else text
+        )
 
-    def _reference(self, identifier: str, alive: set[str] | None) -> str:
+    def _replace_identifier(self, identifier: str, alive: set[str] | None) -> str:
         alias = self._aliases[identifier]
         if alive is None or identifier in alive:
             return alias
         return f"{alias} ({'outdated' if alias == HASH else 'deleted'})"
 
-    def _time(self, found: re.Match[str]) -> str:
+    def _replace_time(self, found: re.Match[str]) -> str:
         """Replace a timestamp by TIME. Bare digits count as one only if they are within a day of the present."""
         now = time.time()
         if found["day"]:
@@ -299,12 +305,12 @@ def has_timed_template(fields: Fields) -> bool:
     return any(path[:2] == ("spec", "template") and TIME in str(value) for path, value in fields.items())
 
 
-def shown(path: Path) -> str:
+def format_field_path(path: Path) -> str:
     """Format a path in the usual way, as in spec.containers[main].image."""
     return "".join(key if key.startswith("[") else f".{key}" for key in path).removeprefix(".")
 
 
-def _cut(text: str, identifiers: Sequence[str]) -> tuple[str, ...]:
+def _split_at_identifiers(text: str, identifiers: Sequence[str]) -> tuple[str, ...]:
     """Split a text into pieces, of which every second one is an identifier."""
     if not identifiers:
         return (text,)
@@ -320,11 +326,11 @@ def _is_assigned(key: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def _may_be_made_up(text: str) -> bool:
+def _may_vary_between_runs(text: str) -> bool:
     return bool(_TIMES.search(text) or _TOKEN_VOLUME.search(text))
 
 
-def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
+def _list_identifiers(value: Object) -> Iterator[tuple[str, str]]:
     if uid := value["metadata"].get("uid"):
         yield uid, "uid"
     if value["apiVersion"] == "v1":
@@ -334,7 +340,7 @@ def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
         yield from ((address, "address") for address in addresses if address != "None")
 
 
-def _revision(value: Object) -> Revision | None:
+def _find_revision(value: Object) -> Revision | None:
     """Return the pod template for which a built-in controller has created this ReplicaSet or ControllerRevision, if any."""
     if (workloads := TEMPLATE_OWNERS.get(value["kind"])) is None:
         return None
@@ -346,33 +352,33 @@ def _revision(value: Object) -> Revision | None:
     return Revision(int(number), owners[0], suffix) if is_hashed else None
 
 
-def _leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
+def _walk_leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
     if isinstance(value, dict):
         for key, child in value.items():
-            yield from _leaves(child, (*path, key), ordered)
+            yield from _walk_leaves(child, (*path, key), ordered)
         if not value and path and path[-1] not in MAPS:
             yield path, "{}"
     elif isinstance(value, list):
-        yield from _leaves_of_list(value, path, ordered)
+        yield from _walk_list_leaves(value, path, ordered)
     elif value is not None:
         yield path, value
 
 
-def _leaves_of_list(value: list[Any], path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
-    is_set = path[-1] not in WORDS and len(value) > 1
+def _walk_list_leaves(value: list[Any], path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
+    is_set = path[-1] not in ARGUMENT_LISTS and len(value) > 1
     items = sorted(value, key=lambda item: json.dumps(item, sort_keys=True)) if is_set else value
     keys: Sequence[object] = items
     if all(isinstance(item, dict) for item in items):
-        keys = _keys(items)
+        keys = _choose_keys(items)
         for key, item in zip(keys, items, strict=True):
-            yield from _leaves(item, (*path, f"[{key}]"), ordered)
+            yield from _walk_leaves(item, (*path, f"[{key}]"), ordered)
     else:
         yield path, json.dumps(items, sort_keys=True, ensure_ascii=False)
     if is_set and path[-1] in ordered and path[0] != "status":
         yield (*path, ORDER), ", ".join(str(keys[items.index(item)]) for item in value)
 
 
-def _keys(items: Sequence[dict[str, Any]]) -> Sequence[object]:
+def _choose_keys(items: Sequence[dict[str, Any]]) -> Sequence[object]:
     """Return keys for a list's items: the values of a field that is present and unique in all, or else their positions."""
     for field in IDENTIFYING:
         keys = [item.get(field) for item in items]

@@ -22,7 +22,7 @@ from kubeproof.conformance.operators import states
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.observation import Observer
-from kubeproof.conformance.operators.oracles import Oracles, happened, invariant
+from kubeproof.conformance.operators.oracles import Oracles, list_triggered_faults, make_invariant_finding
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Kind, Object
@@ -96,13 +96,13 @@ class Tester:
 
     def __call__(self, task: Task) -> Outcome:
         harness = self._get_harness()
-        monitor = _Judge(self, task, harness.objects)
+        monitor = _TestMonitor(self, task, harness.objects)
         record = harness.run(task.test, monitor)
         monitor.check_states(record)
         outcome = Outcome(record, monitor.broken, followers=self._find_followers(record))
-        if not happened(record) or record.ending.reason != "completed":
+        if not list_triggered_faults(record) or record.ending.reason != "completed":
             return outcome
-        findings, notes = monitor.oracles.check(record, monitor.broken, monitor.normalised(record))
+        findings, notes = monitor.oracles.check(record, monitor.broken, monitor.get_normalised_states(record))
         if findings:
             return outcome
         return outcome._replace(
@@ -126,20 +126,20 @@ class Tester:
 
     def _find_followers(self, record: Record) -> list[tuple[int, Fault]]:
         """Return the faults that could follow this test's, each with its distance in writes of the operator."""
-        from kubeproof.conformance.operators.harness.faults import second_faults
+        from kubeproof.conformance.operators.harness.faults import list_second_faults
 
-        is_single = len(record.test.faults) == len(happened(record)) == 1
+        is_single = len(record.test.faults) == len(list_triggered_faults(record)) == 1
         if not (self._has_pairs and is_single and record.ending.reason == "completed"):
             return []
         later = [write for write in record.writes[record.reached[0] :] if write.actor == OPERATOR and write.point]
         distances = {write.point: number for number, write in enumerate(later)}
         return [
             (distances.get(fault.point, sum(write.step < fault.step for write in later)), fault)
-            for fault in second_faults(self.operator, record)
+            for fault in list_second_faults(self.operator, record)
         ]
 
 
-class InvariantJudge:
+class InvariantMonitor:
     """Checks the invariants of a plan in one test. `broken` has the violated ones, each with its step."""
 
     def __init__(self, invariants: Sequence[Invariant], setup: Mapping[Key, Object]) -> None:
@@ -151,28 +151,28 @@ class InvariantJudge:
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         """Note the invariants that do not hold after a write. None of them ends the test."""
         for candidate in self._invariants:
-            is_affected = self._is_first or write.key.resource in map(_resource, candidate.kinds)
-            if not candidate.is_eventual and is_affected and not candidate.holds(partial(_of_kind, objects)):
+            is_affected = self._is_first or write.key.resource in map(_name_resource, candidate.kinds)
+            if not candidate.is_eventual and is_affected and not candidate.holds(partial(_list_objects, objects)):
                 self.broken.setdefault(candidate.name, write.step)
         self._is_first = False
         return ()
 
-    def unmet(self, step: int, state: State) -> list[str]:
+    def list_unmet(self, step: int, state: State) -> list[str]:
         """Return the invariants that must hold once a step has converged, and do not."""
         eventual = [candidate for candidate in self._invariants if candidate.is_eventual and step]
         objects = {key: value for key, value in {**self._setup, **state}.items() if value} if eventual else {}
-        return [candidate.name for candidate in eventual if not candidate.holds(partial(_of_kind, objects))]
+        return [candidate.name for candidate in eventual if not candidate.holds(partial(_list_objects, objects))]
 
     def check_states(self, record: Record) -> None:
         """Note the invariants that the converged states of a test do not meet."""
         for step, state in enumerate(record.states):
             if state is None:
                 continue
-            for name in self.unmet(step, state):
+            for name in self.list_unmet(step, state):
                 self.broken.setdefault(name, step)
 
 
-class _Judge(InvariantJudge):
+class _TestMonitor(InvariantMonitor):
     """Tells the harness when a step is over, and when a test has failed."""
 
     def __init__(self, tester: Tester, task: Task, setup: Mapping[Key, Object]) -> None:
@@ -194,24 +194,24 @@ class _Judge(InvariantJudge):
             return False
         if not task.reference.expected:
             return None
-        normalised = self._observer.state(state)
+        normalised = self._observer.normalise_state(state)
         self._judged[step] = state, normalised
         is_joined = any(fault.step < step < fault.step + fault.span for fault in task.test.faults)
         previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
-        wrong, _ = self.oracles.of_state(task.test.faults, step, normalised, previous, self._observer.authored)
+        wrong, _ = self.oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
         if wrong:
             return None if wrong.id in self._tester.accepted or task.last is not None else False
-        if unmet := self.unmet(step, state):
+        if unmet := self.list_unmet(step, state):
             return False if any(map(self._ends_test, unmet)) else None
         return None if step in task.waits else True
 
-    def normalised(self, record: Record) -> dict[int, states.State]:
+    def get_normalised_states(self, record: Record) -> dict[int, states.State]:
         """Return the states of the record that were already normalised during the test, by step."""
         return {step: found for step, (state, found) in self._judged.items() if record.states[step : step + 1] == (state,)}
 
     def _ends_test(self, name: str) -> bool:
         """Whether violating this invariant ends the test. The runs from which the baseline is learnt must always complete."""
-        return bool(self._task.reference.expected) and invariant(name, 0).id not in self._tester.accepted
+        return bool(self._task.reference.expected) and make_invariant_finding(name, 0).id not in self._tester.accepted
 
 
 def _become_worker() -> None:
@@ -225,10 +225,10 @@ def _become_worker() -> None:
             os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
-def _resource(kind: Kind) -> str:
+def _name_resource(kind: Kind) -> str:
     return f"{kind.plural}.{kind.group}" if kind.group else kind.plural
 
 
-def _of_kind(objects: Mapping[Key, Object], kind: Kind) -> list[Object]:
-    resource = _resource(kind)
+def _list_objects(objects: Mapping[Key, Object], kind: Kind) -> list[Object]:
+    resource = _name_resource(kind)
     return [value for key, value in objects.items() if key.resource == resource]

@@ -18,15 +18,15 @@ from dataclasses import replace
 from itertools import filterfalse, groupby
 
 from kubeproof.conformance.proofs import narration
-from kubeproof.conformance.proofs.custom_file import SpecificationFile, import_specification, names_file
-from kubeproof.conformance.proofs.mutants import check_mutants, judge_mutants
-from kubeproof.conformance.proofs.prove import figures_of, prove, prove_loaded
-from kubeproof.conformance.proofs.work import ASSUMPTIONS, EVERY_ACTION, SOLVER, How, controls
+from kubeproof.conformance.proofs.custom_file import SpecificationFile, import_specification, is_file_name
+from kubeproof.conformance.proofs.mutants import check_mutants, check_shipped_mutants
+from kubeproof.conformance.proofs.prove import make_proof_details, prove, prove_loaded
+from kubeproof.conformance.proofs.work import ASSUMPTIONS, EVERY_ACTION, SOLVER, ProofOptions, list_controls
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
 from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import unknown_value
-from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses
 from kubeproof.models.logic.fair_runs import search_lasso
@@ -55,44 +55,48 @@ NEVER = "never "
 
 
 def prove_all(
-    names: Sequence[str], wanted: str | None, how: How, limits: Limits, aliases: Sequence[str] = ()
+    names: Sequence[str], wanted: str | None, how: ProofOptions, limits: Limits, aliases: Sequence[str] = ()
 ) -> Iterator[Result]:
     """Prove specifications that ship and those of files, in the order given."""
-    for are_files, group in groupby(names, names_file):
+    for are_files, group in groupby(names, is_file_name):
         if are_files:
             yield from (result for name in group for result in prove_file(name, wanted, how, limits))
         else:
             yield from prove([*group], wanted, how, limits, aliases)
 
 
-def check_all_mutants(names: Sequence[str], how: How, limits: Limits) -> Iterator[Result]:
+def check_all_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Check the mutants of specifications that ship and of those of files, in the order given."""
-    for are_files, group in groupby(names, names_file):
+    for are_files, group in groupby(names, is_file_name):
         if are_files:
             yield from (result for name in group for result in _check_mutants_of_file(name, how, limits))
         else:
-            yield from judge_mutants([*group], how, limits)
+            yield from check_shipped_mutants([*group], how, limits)
 
 
-def prove_file(name: str, wanted: str | None, how: How, limits: Limits) -> list[Result]:
+def prove_file(name: str, wanted: str | None, how: ProofOptions, limits: Limits) -> list[Result]:
     """Return a result for each property and control of FILE.py[:NAME], or for the property `wanted`; or one for a mistake."""
     try:
         with import_specification(name) as file:
-            return _Proof(name, file, _without_caches(how), limits).run(wanted)
+            return _Proof(name, file, _disable_caches(how), limits).run(wanted)
     except InvalidInput as error:
-        return [Result(name, "proof", Verdict.INVALID, message=str(error), details=figures_of(name, 0, 0) | _locate_error(error))]
+        return [
+            Result(
+                name, "proof", Verdict.INVALID, message=str(error), details=make_proof_details(name, 0, 0) | _locate_error(error)
+            )
+        ]
 
 
-def _check_mutants_of_file(name: str, how: How, limits: Limits) -> list[Result]:
+def _check_mutants_of_file(name: str, how: ProofOptions, limits: Limits) -> list[Result]:
     try:
         with import_specification(name) as file:
-            return [*check_mutants({file.spec.name: _prepare(file.spec)}, _without_caches(how), limits)]
+            return [*check_mutants({file.spec.name: _prepare(file.spec)}, _disable_caches(how), limits)]
     except InvalidInput as error:
         details = MutantDetails(name, Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
         return [Result(name, "mutant", Verdict.INVALID, message=str(error), details=details | _locate_error(error))]
 
 
-def _without_caches(how: How) -> How:
+def _disable_caches(how: ProofOptions) -> ProofOptions:
     """Hints and interrupted runs are kept by the name of a specification, which a file may share with one that ships."""
     return replace(how, hints={}, update_hints=False, resumes=False)
 
@@ -126,7 +130,7 @@ def _omit(spec: Specification, names: Collection[str]) -> Specification:
 class _Proof:
     """The work on one file. That an action is never enabled is treated as one more property, which should be violated."""
 
-    def __init__(self, subject: str, file: SpecificationFile, how: How, limits: Limits) -> None:
+    def __init__(self, subject: str, file: SpecificationFile, how: ProofOptions, limits: Limits) -> None:
         self._subject = subject
         self._file = file
         self._spec = file.spec
@@ -142,9 +146,9 @@ class _Proof:
 
     def run(self, wanted: str | None) -> list[Result]:
         """Decide what can be decided within the limits. Raises Mistake."""
-        names = [*self._spec.properties, *self._spec.theorems, *(control.name for control in controls(self._spec))]
+        names = [*self._spec.properties, *self._spec.theorems, *(control.name for control in list_controls(self._spec))]
         if wanted is not None and wanted not in names:
-            raise InvalidInput(self._subject, None, f"--property: {unknown_value(wanted, names)}")
+            raise InvalidInput(self._subject, None, f"--property: {explain_unknown_value(wanted, names)}")
         try:
             require_substance(self._spec)
             self._find_violations(GLANCE_S)
@@ -158,14 +162,14 @@ class _Proof:
             self._stopped_by = str(limit)
         results = {name: self._conclude(each) for name, each in self._spec.properties.items()}
         results |= {name: self._conclude_theorem(each) for name, each in self._spec.theorems.items()}
-        if not self._is_wrong():
-            results |= {control.name: self._conclude_control(control.name) for control in controls(self._spec)}
+        if not self._has_violation():
+            results |= {control.name: self._conclude_control(control.name) for control in list_controls(self._spec)}
         # A property that is asked for alone still must not pass vacuously.
         is_vacuous = EVERY_ACTION in results and results[EVERY_ACTION].verdict is not Verdict.HOLDS
         shown = [name for name in results if wanted in (None, name) or (name == EVERY_ACTION and is_vacuous)]
-        return [about(replace(results[name], subject=f"{self._subject} {name}"), name) for name in shown]
+        return [set_only_property(replace(results[name], subject=f"{self._subject} {name}"), name) for name in shown]
 
-    def _is_wrong(self) -> bool:
+    def _has_violation(self) -> bool:
         """Whether a property is violated, which is a true finding even if some action is never enabled."""
         return bool(self._lassos) or not self._violations.keys().isdisjoint(self._spec.properties)
 
@@ -181,7 +185,7 @@ class _Proof:
             for action, _ in each.script.calls()
         }
         targets = dict(self._spec.properties)
-        if not self._is_wrong():
+        if not self._has_violation():
             targets |= self._nevers
         decided = {*self._violations, *witnessed, *filter(self._is_proven, targets)}
         return {name: each for name, each in targets.items() if name not in decided}
@@ -286,7 +290,7 @@ class _Proof:
         else:
             message = f"its proof assumes {failed.target}, which is not proven ({failed.name}); {searched}"
         lines = narration.narrate_induction(self._spec, found)
-        return self._illustrate(replace(attempt, message=message), target.name, lines, narration.to_run(found))
+        return self._illustrate(replace(attempt, message=message), target.name, lines, narration.convert_to_run(found))
 
     def _find_failed_induction(self, target: Property) -> Counterexample | None:
         """Return a small counterexample to induction, for the property itself or else for one that its proof assumes."""
@@ -314,7 +318,7 @@ class _Proof:
     def _conclude_actions(self) -> Result:
         """Return the result of the check that every action is enabled in some reachable state."""
         unseen = [name.removeprefix(NEVER) for name in self._list_open() if name in self._nevers]
-        details = figures_of(self._spec.name, len(self._nevers), len(self._nevers) - len(unseen))
+        details = make_proof_details(self._spec.name, len(self._nevers), len(self._nevers) - len(unseen))
         details.sentence = "Every action is enabled in some reachable state."
         if not unseen:
             return Result("", "proof", Verdict.HOLDS, details=details)
@@ -335,4 +339,4 @@ class _Proof:
         return replace(result, verdict=Verdict.INVALID, property=None, message=str(error))
 
     def _make_result(self, verdict: Verdict, message: str) -> Result:
-        return Result("", "proof", verdict, message=message, details=figures_of(self._spec.name, 0, 0))
+        return Result("", "proof", verdict, message=message, details=make_proof_details(self._spec.name, 0, 0))

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.own_file import File
 from kubeproof.conformance.proofs.precedence import find_ambiguous_implication
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed
 from kubeproof.models.logic.specification import Specification
@@ -34,15 +34,15 @@ class SpecificationFile(NamedTuple):
         """Return the file and the line of a declaration; "" is the specification itself."""
         path, line = self.spec.origins.get(declaration) or self.spec.origins[""]
         if Path(path).is_relative_to(self.file.path.parent):
-            return self.file.show(Path(path)), line
-        return self.file.show(self.file.path), None
+            return self.file.format_path(Path(path)), line
+        return self.file.format_path(self.file.path), None
 
     def explain(self, mistake: Mistake) -> InvalidInput:
         """Return the mistake with its file and line."""
         return InvalidInput(*self.locate(mistake.declaration), str(mistake))
 
 
-def names_file(name: str) -> bool:
+def is_file_name(name: str) -> bool:
     """Whether the name is FILE.py or FILE.py:NAME, and not that of a specification that ships."""
     return name.endswith(".py") or ".py:" in name
 
@@ -60,7 +60,7 @@ def import_specification(name: str) -> Iterator[SpecificationFile]:
     """Import FILE.py[:NAME]. Its mistakes and exceptions are InvalidInput, and its output goes to standard error."""
     path, chosen = split_name(name)
     file = File(path, MODULE)
-    with redirect_stdout(sys.stderr), file.imported() as module:
+    with redirect_stdout(sys.stderr), file.import_temporarily() as module:
         found = SpecificationFile(file, vars(module), choose_specification(file, vars(module), chosen))
         _require_parentheses(file, found.spec)
         try:
@@ -73,7 +73,7 @@ def import_specification(name: str) -> Iterator[SpecificationFile]:
 def _require_parentheses(file: File, spec: Specification) -> None:
     for path in sorted({Path(path) for path, _ in spec.origins.values()}):
         if path.is_relative_to(file.path.parent) and (line := find_ambiguous_implication(path.read_bytes())):
-            raise file.wrong("Python binds >> tighter than & and |: write (a & b) >> c, or a & (b >> c)", path, line)
+            raise file.make_error("Python binds >> tighter than & and |: write (a & b) >> c, or a & (b >> c)", path, line)
 
 
 def choose_specification(file: File, namespace: Mapping[str, object], chosen: str | None) -> Specification:
@@ -81,15 +81,15 @@ def choose_specification(file: File, namespace: Mapping[str, object], chosen: st
     specs = {name: value for name, value in namespace.items() if isinstance(value, Specification)}
     if chosen is not None:
         if chosen not in specs:
-            raise file.wrong(f"expected a Specification in the variable {chosen}{similar(chosen, specs)}")
+            raise file.make_error(f"expected a Specification in the variable {chosen}{suggest_similar(chosen, specs)}")
         return specs[chosen]
     declared_here = {name: spec for name, spec in specs.items() if Path(spec.origins[""][0]) == file.path}
     distinct = {id(spec): name for name, spec in (declared_here or specs).items()}
     if not distinct:
-        raise file.wrong("expected a Specification in a variable of the file; found none", line=1)
+        raise file.make_error("expected a Specification in a variable of the file; found none", line=1)
     first, *others = distinct.values()
     if others:
         line = specs[others[0]].origins[""][1] if declared_here else 1
         names = ", ".join(distinct.values())
-        raise file.wrong(f"expected one Specification, got {names}: choose one with {file.path.name}:{first}", line=line)
+        raise file.make_error(f"expected one Specification, got {names}: choose one with {file.path.name}:{first}", line=line)
     return specs[first]

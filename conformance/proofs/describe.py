@@ -16,7 +16,7 @@ from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
 
 
-def described(spec: Specification) -> Iterator[str]:
+def describe_specification(spec: Specification) -> Iterator[str]:
     """Yield the lines of the text."""
     yield f"{spec.name}: {spec.sentence}"
     if spec.release is not None:
@@ -27,14 +27,14 @@ def described(spec: Specification) -> Iterator[str]:
     yield from ("", "Sorts")
     for sort in spec.sorts:
         ordered = ", totally ordered" if sort.ordered else ""
-        yield f"  {name_of(sort)}{ordered}: {meaning(sort)}"
+        yield f"  {name_of(sort)}{ordered}: {describe_sort(sort)}"
     for title, wanted in (
         ("Constants (rigid)", _is_rigid),
         ("State", _is_state),
         ("History variables (ghost)", _is_ghost),
     ):
         yield from ("", title)
-        yield from (f"  {_declared(symbol)}" for symbol in spec.symbols if wanted(symbol))
+        yield from (f"  {_format_declaration(symbol)}" for symbol in spec.symbols if wanted(symbol))
     if spec.sizes:
         yield from ("", "Sizes")
         yield from (f"  {define_size(size)}{' - ' if size.says else ''}{size.says}" for size in spec.sizes.values())
@@ -46,7 +46,7 @@ def described(spec: Specification) -> Iterator[str]:
     yield from ("", "Initially")
     yield from (f"  {name}: {text(formula)}" for name, formula in spec.initially.items())
     for action in spec.actions.values():
-        yield from ("", f"Action {heading(action)}")
+        yield from ("", f"Action {format_action_heading(action)}")
         if action.says:
             yield f"  {action.says}"
         yield from (f"  if {guard}: {text(formula)}" for guard, formula in action.guards.items())
@@ -58,7 +58,7 @@ def described(spec: Specification) -> Iterator[str]:
         yield from ("", title)
         for each in spec.properties.values():
             if bool(each.source) == promised:
-                yield from _property(spec, each)
+                yield from _describe_property(spec, each)
     if spec.theorems:
         yield from ("", "Liveness")
         for theorem in spec.theorems.values():
@@ -138,29 +138,29 @@ def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...
         yield "No assumption is known that a release does not meet.", ()
 
 
-def meaning(sort: Sort) -> str:
+def describe_sort(sort: Sort) -> str:
     """Return what the elements of a sort are, in words."""
     return " ".join((sort.__doc__ or "").split())
 
 
-def _property(spec: Specification, property_: Property) -> Iterator[str]:
+def _describe_property(spec: Specification, property_: Property) -> Iterator[str]:
     yield f"  {property_.name} ({property_.kind}){': ' if property_.sentence else ''}{property_.sentence}"
     if property_.source:
         yield f"    source: {property_.source}; strength: {property_.strength}"
     yield from (f"    assumes: {assumption}" for assumption in property_.assumes)
-    yield f"    {text(statement(spec, property_))}"
+    yield f"    {text(build_statement(spec, property_))}"
 
 
-def statement(spec: Specification, property_: Property) -> Expression:
+def build_statement(spec: Specification, property_: Property) -> Expression:
     """Return the formula of a property. In a property of steps, the symbols of the next state are primed."""
     if property_.kind is not Kind.STEP:
         return property_.holds()
     assert not isinstance(property_.body, Expression)
-    updates = {symbol: _next_state(symbol) for symbol in spec.symbols if not symbol.rigid}
+    updates = {symbol: _prime(symbol) for symbol in spec.symbols if not symbol.rigid}
     return property_.body(*property_.variables, lambda expression: substitute(expression, {}, updates))
 
 
-def _next_state(symbol: Symbol) -> Update:
+def _prime(symbol: Symbol) -> Update:
     """Return the substitution of a symbol by its primed form, with the same arguments."""
     parameters = tuple(Variable(f"x{place}", sort) for place, sort in enumerate(symbol.sorts))
     if isinstance(symbol, Function):
@@ -171,18 +171,18 @@ def _next_state(symbol: Symbol) -> Update:
     return Update(parameters, Relation(f"{symbol.name}'", symbol.sorts, rigid=False, ghost=symbol.ghost, says="")(*parameters))
 
 
-def _declared(symbol: Symbol) -> str:
-    return f"{signature(symbol)}{' - ' if symbol.says else ''}{symbol.says}"
+def _format_declaration(symbol: Symbol) -> str:
+    return f"{format_signature(symbol)}{' - ' if symbol.says else ''}{symbol.says}"
 
 
-def signature(symbol: Symbol) -> str:
+def format_signature(symbol: Symbol) -> str:
     """Return a symbol with the sorts of its arguments and of its value."""
     to = f": {name_of(symbol.result)}" if isinstance(symbol, Function) else ""
     sorts = f"({symbol.signature()})" if symbol.sorts else ""
     return f"{symbol.name}{sorts}{to}"
 
 
-def heading(action: Action) -> str:
+def format_action_heading(action: Action) -> str:
     """Return an action with its parameters and their sorts."""
     return f"{action.name}({_list_variables(action.parameters)})"
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.proofs.work import SOLVER, How, Loaded, finished, specification
+from kubeproof.conformance.proofs.work import SOLVER, LoadedSpecifications, ProofOptions, load_specification, run_resumably
 from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -23,25 +23,25 @@ from kubeproof.models.logic.unbounded import Status
 _VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Status.UNKNOWN: Verdict.UNKNOWN}
 
 
-def judge_mutants(names: Sequence[str], how: How, limits: Limits) -> Iterator[Result]:
+def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Yield a result for each mutant and each removed guard, in the order of the specification."""
-    specs = Loaded()
+    specs = LoadedSpecifications()
     for name in names:
         try:
-            specs[name] = specification(name)
+            specs[name] = load_specification(name)
         except InvalidInput as error:
             details = MutantDetails(name, Verdict.HOLDS, spec=name, solver=SOLVER)
             yield Result(name, "mutant", Verdict.INVALID, message=str(error), details=details)
     yield from check_mutants(specs, how, limits)
 
 
-def check_mutants(specs: Mapping[str, Specification], how: How, limits: Limits) -> Iterator[Result]:
+def check_mutants(specs: Mapping[str, Specification], how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Yield the results of specifications, which are given by their names."""
     tasks = [change for spec in specs.values() for change in changes(spec)]
     found: dict[Change, Finding] = {}
     missing = ""
     try:
-        for finding in finished(Breaker(specs, how.hints), tasks, lambda each: each.change, Finding, how, limits):
+        for finding in run_resumably(Breaker(specs, how.hints), tasks, lambda each: each.change, Finding, how, limits):
             found[finding.change] = finding
             how.progress(len(found), len(tasks))
     except (LimitReached, WorkerLost) as reason:
@@ -50,7 +50,7 @@ def check_mutants(specs: Mapping[str, Specification], how: How, limits: Limits) 
         for spec in specs.values():
             save_hints(spec, [each for each in found.values() if each.change.spec == spec.name])
     for change in tasks:
-        yield result(specs[change.spec], change, found.get(change), missing)
+        yield _build_result(specs[change.spec], change, found.get(change), missing)
 
 
 def save_hints(spec: Specification, findings: Iterable[Finding]) -> None:
@@ -60,7 +60,7 @@ def save_hints(spec: Specification, findings: Iterable[Finding]) -> None:
     hints.save(spec.name, Hints(hints.load(spec.name).proofs, breaks))
 
 
-def result(spec: Specification, change: Change, finding: Finding | None, missing: str) -> Result:
+def _build_result(spec: Specification, change: Change, finding: Finding | None, missing: str) -> Result:
     """Return the result of a mutation. Without a finding it is `unknown`, for the reason `missing`."""
     mutant = spec.mutants.get(change.mutant)
     sentence = mutant.sentence if mutant else spec.redundant.get(change.mutant.removeprefix(WITHOUT), "")

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.run.details.proof import SpecificationState
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.run import Event, Header, write_run
-from kubeproof.conformance.run.verdict import steps_text
+from kubeproof.conformance.run.verdict import format_step_count
 from kubeproof.models.logic.counterexamples import Counterexample
 from kubeproof.models.logic.formulas import Variable
 from kubeproof.models.logic.lassos import Lasso
@@ -30,7 +30,7 @@ from kubeproof.models.logic.theorems import Theorem
 def summarize(violation: Violation) -> str:
     """Say in one sentence what is violated, for which elements, and by which steps."""
     steps = violation.run.steps
-    when = f"after {steps_text(len(steps))}: {', '.join(map(_write_call, steps))}" if steps else "in an initial state"
+    when = f"after {format_step_count(len(steps))}: {', '.join(map(_write_call, steps))}" if steps else "in an initial state"
     return f"{violation.target.sentence} Violated{_write_for(violation.values)} {when}.".lstrip()
 
 
@@ -52,7 +52,7 @@ def narrate_run(spec: Specification, run: Run) -> list[str]:
 def narrate_induction(spec: Specification, found: Counterexample) -> list[str]:
     """Describe a counterexample to induction, with the whole state before the step."""
     obligation = found.obligation
-    run = to_run(found)
+    run = convert_to_run(found)
     lines = ["in this state, which may be unreachable:", *_describe_state(spec, run.initial), *_describe_steps(spec, run)]
     # The variables of an obligation are the parameters of its action, followed by those of the property.
     parameters = len(obligation.step.parameters) if obligation.step else 0
@@ -61,7 +61,7 @@ def narrate_induction(spec: Specification, found: Counterexample) -> list[str]:
     return [*lines, f"{obligation.target} {how}{_write_for({each: found.values[each] for each in own})}"]
 
 
-def to_run(found: Counterexample) -> Run:
+def convert_to_run(found: Counterexample) -> Run:
     """Return the state and the step of a counterexample to induction."""
     action = found.obligation.step
     if action is None or found.after is None:
@@ -84,7 +84,7 @@ def save_run(spec: Specification, name: str, run: Run) -> Path:
         arguments = {each.name: str(element) for each, element in step.arguments.items()} | {"sentence": sentence}
         events.append(Event(action=step.action, actor=spec.name, args=arguments, state=list_values(spec, step.state)))
     path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{name}.ndjson"
-    with replacing(str(path)) as file:
+    with write_atomically(str(path)) as file:
         write_run(file, Header(system="specification", source=f"kubeproof prove {spec.name}"), events)
     return path
 

@@ -14,10 +14,19 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.proofs.describe import list_assumptions
-from kubeproof.conformance.proofs.work import CONTROLS, SOLVER, Checked, Control, How, controls, over, specification
+from kubeproof.conformance.proofs.work import (
+    CONTROLS,
+    SOLVER,
+    Control,
+    ControlOutcome,
+    ProofOptions,
+    list_controls,
+    load_specification,
+    run_proof_tasks,
+)
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
@@ -30,7 +39,9 @@ from kubeproof.models.logic.unbounded import Status
 _VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Status.UNKNOWN: Verdict.UNKNOWN}
 
 
-def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits, aliases: Sequence[str] = ()) -> Iterator[Result]:
+def prove(
+    names: Sequence[str], wanted: str | None, how: ProofOptions, limits: Limits, aliases: Sequence[str] = ()
+) -> Iterator[Result]:
     """Yield a result for each published property and each control of the specifications, or only for the property `wanted`.
 
     That may also be known by one of its `aliases`.
@@ -38,37 +49,41 @@ def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits, al
     specs: dict[str, Specification] = {}
     for name in names:
         try:
-            specs[name] = specification(name)
+            specs[name] = load_specification(name)
         except InvalidInput as error:
-            yield Result(name, "proof", Verdict.INVALID, message=str(error), details=figures_of(name, 0, 0))
+            yield Result(name, "proof", Verdict.INVALID, message=str(error), details=make_proof_details(name, 0, 0))
     known = {name for spec in specs.values() for name in (*spec.properties, *spec.theorems)}
     yield from prove_loaded(specs, next((name for name in (wanted, *aliases) if name in known), wanted), how, limits)
 
 
-def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: How, limits: Limits) -> Iterator[Result]:
+def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Yield the results of specifications, which are given by their names."""
-    targets = {name: promised(spec, wanted) for name, spec in specs.items()}
+    targets = {name: select_targets(spec, wanted) for name, spec in specs.items()}
     if wanted is not None and specs and not any(targets.values()):
         yield Result(
-            wanted, "proof", Verdict.INVALID, message=f"{', '.join(specs)}: no such property", details=figures_of(None, 0, 0)
+            wanted,
+            "proof",
+            Verdict.INVALID,
+            message=f"{', '.join(specs)}: no such property",
+            details=make_proof_details(None, 0, 0),
         )
         return
     # controls first: they take long, and a long task at the end would leave the other processes idle
     tasks: list[Task | Control] = []
     if wanted is None:
-        tasks += [control for spec in specs.values() for control in controls(spec)]
+        tasks += [control for spec in specs.values() for control in list_controls(spec)]
     tasks += dict.fromkeys(task for name, spec in specs.items() for target in targets[name] for task in _list_tasks(spec, target))
     parts = {part.spec.name: part.spec for spec in specs.values() for theorem in spec.theorems.values() for part in theorem.parts}
     if not how.update_hints:
         how = replace(how, hints={**load_hints(parts), **how.hints})
-    done, missing = over({**parts, **specs}, tasks, how, limits)
+    done, missing = run_proof_tasks({**parts, **specs}, tasks, how, limits)
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in done if isinstance(each, Outcome) and each.task.spec == spec.name])
-    yield from _results(specs, targets, tasks, done, missing)
+    yield from _build_results(specs, targets, tasks, done, missing)
 
 
-def promised(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
+def select_targets(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
     """Return the property `wanted`, or else those with a source. The others are auxiliary invariants."""
     declared: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
     if wanted is None:
@@ -98,25 +113,29 @@ def _list_tasks(spec: Specification, target: Property | Theorem) -> list[Task]:
     return tasks
 
 
-def _results(
+def _build_results(
     specs: Mapping[str, Specification],
     targets: Mapping[str, Sequence[Property | Theorem]],
     tasks: Sequence[Task | Control],
-    done: Sequence[Outcome | Checked],
+    done: Sequence[Outcome | ControlOutcome],
     missing: str,
 ) -> Iterator[Result]:
     outcomes = {each.task: each for each in done if isinstance(each, Outcome)}
-    checked = {each.control: each for each in done if isinstance(each, Checked)}
+    checked = {each.control: each for each in done if isinstance(each, ControlOutcome)}
     for name, spec in specs.items():
         for target in targets[name]:
             of_target = [outcomes.get(task) for task in _list_tasks(spec, target)]
-            yield about(_proof(spec, target, of_target, missing), target.name)
-        for control in controls(spec):
+            yield set_only_property(_build_proof_result(spec, target, of_target, missing), target.name)
+        for control in list_controls(spec):
             if control in tasks:
-                yield about(_control(spec, checked.get(control, Checked(control, missing, True, 0.0))), control.name)
+                yield set_only_property(
+                    _build_control_result(spec, checked.get(control, ControlOutcome(control, missing, True, 0.0))), control.name
+                )
 
 
-def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: str) -> Result:
+def _build_proof_result(
+    spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: str
+) -> Result:
     """Return the result for a property. One refuted obligation decides it; a missing outcome makes it unknown, for `missing`."""
     finished = [outcome for outcome in outcomes if outcome is not None]
     proved = [outcome for outcome in finished if outcome.status is Status.PROVED]
@@ -125,7 +144,7 @@ def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[O
     double_checked = [each for each in proved if each.second is not None]
     doubted = next((each for each in double_checked if each.second is not Status.PROVED), None)
     seconds = sum(outcome.seconds for outcome in finished)
-    details = figures_of(spec.name, len(outcomes), len(proved))
+    details = make_proof_details(spec.name, len(outcomes), len(proved))
     _describe_target(details, spec, target)
     details.outside_epr = [f"{outcome.task.obligation}: {' '.join(outcome.cycle)}" for outcome in finished if outcome.cycle]
     if double_checked:
@@ -162,7 +181,7 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
         details.rests_on += [f"{part.spec.name}.{part.theorem.name}" for part in target.parts]
 
 
-def _control(spec: Specification, checked: Checked) -> Result:
+def _build_control_result(spec: Specification, checked: ControlOutcome) -> Result:
     name = checked.control.name
     sentence = CONTROLS[name] if name in CONTROLS else spec.witnesses[name].sentence
     if checked.wrong is None:
@@ -171,13 +190,13 @@ def _control(spec: Specification, checked: Checked) -> Result:
         verdict = Verdict.UNKNOWN
     else:
         verdict = Verdict.VIOLATED
-    details = figures_of(spec.name, 1, 1 if checked.wrong is None else 0)
+    details = make_proof_details(spec.name, 1, 1 if checked.wrong is None else 0)
     details.sentence = sentence
     broken = name if verdict is Verdict.VIOLATED else None
     return Result(f"{spec.name} {name}", "proof", verdict, broken, checked.wrong or "", checked.seconds, details)
 
 
-def figures_of(spec: str | None, obligations: int, proved: int) -> ProofDetails:
+def make_proof_details(spec: str | None, obligations: int, proved: int) -> ProofDetails:
     """Return the details that every result of a proof has."""
     return ProofDetails(obligations, proved, spec=spec, solver=SOLVER)
 

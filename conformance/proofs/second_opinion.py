@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from importlib.util import find_spec
 
-from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.verdict import InvalidInput
 
-HOW_TO_GET_IT = f"the second opinion needs cvc5: {how_to_get('second-opinion')}"
+HOW_TO_GET_IT = f"the second opinion needs cvc5: {format_install_command('second-opinion')}"
 
 
-def solver_name() -> str:
+def require_cvc5() -> str:
     """Return the name and version of cvc5. Raises InvalidInput if it is not installed."""
     if find_spec("cvc5") is None:
         raise InvalidInput("--second-opinion", None, HOW_TO_GET_IT)
@@ -23,7 +23,7 @@ def solver_name() -> str:
     return f"cvc5 {cvc5.__version__}"
 
 
-def satisfiable(script: str, limit_s: float) -> bool | None:
+def check_satisfiability(script: str, limit_s: float) -> bool | None:
     """Return whether an SMT-LIB script is satisfiable, or None if that is undecided within the limit. Other text raises."""
     import cvc5
 

@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from importlib import import_module
 from pathlib import Path
 
-from kubeproof.conformance.proofs.custom_file import import_specification, names_file
-from kubeproof.conformance.proofs.work import specification
+from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
+from kubeproof.conformance.proofs.work import load_specification
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.formulas import LanguageError
 from kubeproof.models.logic.specification import Specification
@@ -22,14 +22,14 @@ from kubeproof.models.logic.tla.module import Module
 
 def export(name: str, folder: Path) -> list[Path]:
     """Write the module and the configuration into a folder, and return their paths. Raises InvalidInput."""
-    if names_file(name):
+    if is_file_name(name):
         with import_specification(name) as file:
             try:
                 texts = _translate(file.spec, file.namespace)
             except LanguageError as error:
                 raise InvalidInput(*file.locate(""), str(error)) from None
     else:
-        texts = _translate(specification(name), vars(import_module(f"kubeproof.models.{name}")))
+        texts = _translate(load_specification(name), vars(import_module(f"kubeproof.models.{name}")))
     try:
         folder.mkdir(parents=True, exist_ok=True)
         for file_name, text in texts.items():

@@ -14,9 +14,9 @@ from typing import Any, NamedTuple, TypeVar
 
 import z3
 
-from kubeproof.conformance.proofs.custom_file import import_specification, names_file
+from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.unfinished import Unfinished, program_digest
+from kubeproof.conformance.run.unfinished import Unfinished, hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 from kubeproof.models import catalogue
@@ -37,7 +37,7 @@ Progress = Callable[[int, int], None]
 """Called with the number of tasks done and of all tasks."""
 
 
-def no_progress(done: int, total: int) -> None:
+def ignore_progress(done: int, total: int) -> None:
     """Show no progress."""
 
 
@@ -56,7 +56,7 @@ CONTROLS = {
 }
 
 
-class Checked(NamedTuple):
+class ControlOutcome(NamedTuple):
     """The outcome of a control."""
 
     control: Control
@@ -68,7 +68,7 @@ class Checked(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class How:
+class ProofOptions:
     """The options of a proof."""
 
     executor: Executor = field(default_factory=InProcess)
@@ -78,16 +78,16 @@ class How:
     """Whether to record new hints."""
     opinion: Opinion | None = None
     """A second solver, which checks each obligation again."""
-    progress: Progress = no_progress
+    progress: Progress = ignore_progress
     resumes: bool = False
     """Whether to reuse what the same proof had finished when it was interrupted. The specifications must be those that ship,
     since only their files are in the key of the cache.
     """
 
 
-def specification(name: str) -> Specification:
+def load_specification(name: str) -> Specification:
     """Return the shipped specification of this name, or that of FILE.py[:NAME]. Raises InvalidInput."""
-    if names_file(name):
+    if is_file_name(name):
         with import_specification(name) as file:
             return file.spec
     try:
@@ -97,22 +97,22 @@ def specification(name: str) -> Specification:
         raise InvalidInput(name, None, f"no such specification; expected FILE.py or one of {known}") from None
 
 
-def over(
-    specs: Mapping[str, Specification], tasks: Sequence[Task | Control], how: How, limits: Limits
-) -> tuple[list[Outcome | Checked], str]:
+def run_proof_tasks(
+    specs: Mapping[str, Specification], tasks: Sequence[Task | Control], how: ProofOptions, limits: Limits
+) -> tuple[list[Outcome | ControlOutcome], str]:
     """Return the outcomes of the tasks, and the reason why others have none: a limit, or a worker that was killed."""
-    specs = Loaded(specs)
+    specs = LoadedSpecifications(specs)
     prover = Prover(specs, how.hints, how.update_hints, how.opinion)
 
-    def work(task: Task | Control) -> Outcome | Checked:
+    def work(task: Task | Control) -> Outcome | ControlOutcome:
         return prover(task) if isinstance(task, Task) else _check(specs[task.spec], task)
 
-    def task_of(outcome: Outcome | Checked) -> Task | Control:
+    def task_of(outcome: Outcome | ControlOutcome) -> Task | Control:
         return outcome.task if isinstance(outcome, Outcome) else outcome.control
 
-    done: list[Outcome | Checked] = []
+    done: list[Outcome | ControlOutcome] = []
     try:
-        for outcome in finished(work, tasks, task_of, Outcome | Checked, how, limits):
+        for outcome in run_resumably(work, tasks, task_of, Outcome | ControlOutcome, how, limits):
             done.append(outcome)
             how.progress(len(done), len(tasks))
     except (LimitReached, WorkerLost) as reason:
@@ -120,35 +120,35 @@ def over(
     return done, ""
 
 
-def finished(
-    work: Callable[[T], R], tasks: Sequence[T], task_of: Callable[[R], T], type_: Any, how: How, limits: Limits
+def run_resumably(
+    work: Callable[[T], R], tasks: Sequence[T], task_of: Callable[[R], T], type_: Any, how: ProofOptions, limits: Limits
 ) -> Iterator[R]:
     """Yield the results of the tasks, as soon as they are ready. The first ones may be those of a run that was interrupted."""
     if not how.resumes:
-        yield from how.executor.over(work, tasks, limits.check)
+        yield from how.executor.map_unordered(work, tasks, limits.check)
         return
-    cache_key = program_digest(("models",)), SOLVER, tasks, how.update_hints, how.opinion is not None
+    cache_key = hash_program(("models",)), SOLVER, tasks, how.update_hints, how.opinion is not None
     unfinished: Unfinished[R] = Unfinished(cache_key, type_)
     known = {task: unfinished.get(str(task)) for task in tasks}
     yield from (result for result in known.values() if result is not None)
-    for result in how.executor.over(work, [task for task in tasks if known[task] is None], limits.check):
+    for result in how.executor.map_unordered(work, [task for task in tasks if known[task] is None], limits.check):
         unfinished.add(str(task_of(result)), result)
         yield result
     unfinished.forget()
 
 
-class Loaded(dict[str, Specification]):
+class LoadedSpecifications(dict[str, Specification]):
     """Specifications by name. On another machine they are loaded anew, because a copy of a specification does not equal it."""
 
-    def __reduce__(self) -> tuple[Callable[[Iterable[str]], Loaded], tuple[list[str]]]:
+    def __reduce__(self) -> tuple[Callable[[Iterable[str]], LoadedSpecifications], tuple[list[str]]]:
         return _load, ([*self],)
 
 
-def _load(names: Iterable[str]) -> Loaded:
-    return Loaded({name: specification(name) for name in names})
+def _load(names: Iterable[str]) -> LoadedSpecifications:
+    return LoadedSpecifications({name: load_specification(name) for name in names})
 
 
-def controls(spec: Specification) -> Iterator[Control]:
+def list_controls(spec: Specification) -> Iterator[Control]:
     """Yield the control that every action can happen, that of the theorems, then the witnesses."""
     yield Control(spec.name, EVERY_ACTION)
     if spec.theorems:
@@ -156,16 +156,16 @@ def controls(spec: Specification) -> Iterator[Control]:
     yield from (Control(spec.name, name) for name in spec.witnesses)
 
 
-def _check(spec: Specification, control: Control) -> Checked:
+def _check(spec: Specification, control: Control) -> ControlOutcome:
     begun = time.perf_counter()
     try:
-        wrong = _wrong(spec, control)
+        wrong = _find_vacuity(spec, control)
     except TimeoutError as late:
-        return Checked(control, str(late), True, time.perf_counter() - begun)
-    return Checked(control, wrong, False, time.perf_counter() - begun)
+        return ControlOutcome(control, str(late), True, time.perf_counter() - begun)
+    return ControlOutcome(control, wrong, False, time.perf_counter() - begun)
 
 
-def _wrong(spec: Specification, control: Control) -> str | None:
+def _find_vacuity(spec: Specification, control: Control) -> str | None:
     """Return why a control fails, or None if it passes. Raises TimeoutError."""
     if control.name == EVERY_ACTION:
         empty = list(empty_parts(spec, WITNESS_S))

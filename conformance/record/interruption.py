@@ -12,11 +12,11 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-_ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+_TERMINATION_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 @contextmanager
-def ended_by_signals() -> Iterator[None]:
+def interrupt_on_signals() -> Iterator[None]:
     """Raise KeyboardInterrupt in a block for SIGTERM and SIGHUP, as for Ctrl-C. Ignored signals (nohup) stay ignored."""
     previous_handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP)}
     for number, handler in previous_handlers.items():
@@ -30,13 +30,13 @@ def ended_by_signals() -> Iterator[None]:
 
 
 @contextmanager
-def uninterrupted() -> Iterator[None]:
+def defer_signals() -> Iterator[None]:
     """Defer SIGINT, SIGTERM and SIGHUP until the end of a block, such as one that starts a process or removes data."""
     if threading.current_thread() is not threading.main_thread():  # no other thread is interrupted by signals
         yield
         return
     delayed: list[signal.Signals] = []
-    previous_handlers = {number: signal.getsignal(number) for number in _ENDING}
+    previous_handlers = {number: signal.getsignal(number) for number in _TERMINATION_SIGNALS}
     for number, handler in previous_handlers.items():
         if callable(handler):
             signal.signal(number, lambda received, _: delayed.append(signal.Signals(received)))

@@ -29,7 +29,7 @@ def open_output(path: str) -> FileIO:
         raise CannotBeWritten(f"{path}: cannot be written: {problem.strerror}") from problem
 
 
-def open_named(option: str, path: str) -> FileIO:
+def open_output_option(option: str, path: str) -> FileIO:
     """Open the output file that a command-line option names. Raises InvalidInput."""
     try:
         return open_output(path)

@@ -14,7 +14,7 @@ from itertools import product
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
@@ -25,7 +25,7 @@ from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.structures import Structure
 
-Place = tuple[Function, tuple[Any, ...]]
+Location = tuple[Function, tuple[Any, ...]]
 """A function with its arguments."""
 
 
@@ -45,17 +45,17 @@ class Held:
     invariants: int
 
 
-class Carrier:
+class SpecificationRunner:
     """Updates the specification's state along a system's steps."""
 
     def __init__(self, specification: Specification, reading: Reading) -> None:
         self._specification = specification
         self._reading = reading
         abstracts = [reading.lasting(reading.abstract(step)) for step in (*reading.prepared, *reading.steps)]
-        self._universes = {**reading.world.universes, **_elements(abstracts)}
-        self._contents = _contents(abstracts)
+        self._universes = {**reading.world.universes, **_collect_messages(abstracts)}
+        self._contents = _collect_message_contents(abstracts)
         self._guards = {name: action.guard() for name, action in specification.actions.items()}
-        self._possible = _Possible(self._guards)
+        self._possible = _EnabledFormulas(self._guards)
         self._carried = [
             symbol for symbol in specification.symbols if isinstance(symbol, Function) and symbol.rigid and symbol.ghost
         ]
@@ -63,7 +63,7 @@ class Carrier:
         self.invariants: dict[str, Formula] = {invariant.name: invariant.formula() for invariant in state_properties}
         self._speaks_of = {name: frozenset(symbols_of(formula)) for name, formula in self.invariants.items()}
 
-    def first(self) -> Structure:
+    def make_initial_state(self) -> Structure:
         """Return the state in which the search starts. Raises Disproved unless all invariants hold in it."""
         world = self._reading.world
         first = [known for known, _ in self._reading.first]
@@ -95,29 +95,29 @@ class Carrier:
             step = self._reading.placed(self._reading.lasting(self._reading.abstract(taken)), state)
             self._require_facts(step.given, state)
             for call in step.calls:
-                state = self._do(call, state)
+                state = self._apply_action(call, state)
             self._require_known(step, state)
             self._require_facts(step.claims, state)
         changed = {symbol for symbol in self._specification.symbols if _differs(symbol, before, state)}
         self._require({name: formula for name, formula in self.invariants.items() if self._speaks_of[name] & changed}, state)
         return state
 
-    def _do(self, call: Call, state: Structure) -> Structure:
+    def _apply_action(self, call: Call, state: Structure) -> Structure:
         """Return the state after an action, with values of the history variables that satisfy its guards."""
         action = self._specification.actions[call.action]
         given = dict(call.arguments)
         arguments = {parameter: given[parameter.name] for parameter in action.parameters if parameter.name in given}
         missing = tuple(parameter for parameter in action.parameters if parameter.name not in given)
         possible = self._possible[call.action, missing]
-        for chosen in _with_history(state, self._open(arguments, state), possible, arguments):
+        for chosen in _generate_history_choices(state, self._list_unassigned_history(arguments, state), possible, arguments):
             found = solutions(self._guards[call.action], missing, chosen, arguments)
             if found:
                 return after(action, chosen, arguments | dict(zip(missing, min(found, key=repr), strict=True)))
         raise Disproved(call.action, "its guards do not hold together, whatever history is chosen")
 
-    def _open(self, arguments: Mapping[Variable, Any], state: Structure) -> list[Place]:
+    def _list_unassigned_history(self, arguments: Mapping[Variable, Any], state: Structure) -> list[Location]:
         """Return the history variables that the action's messages carry, and that have no value yet."""
-        unassigned: list[Place] = []
+        unassigned: list[Location] = []
         for function in self._carried:
             for variable, element in arguments.items():
                 if function.sorts[0] is not variable.sort:
@@ -150,7 +150,7 @@ class Carrier:
                     raise Disproved(function.name, f"it has another value in the system: {at}")
 
 
-class _Possible(dict[tuple[str, tuple[Variable, ...]], Formula]):
+class _EnabledFormulas(dict[tuple[str, tuple[Variable, ...]], Formula]):
     """A cache of the formulas "this action is enabled for some values of these parameters"."""
 
     def __init__(self, guards: Mapping[str, Formula]) -> None:
@@ -163,8 +163,8 @@ class _Possible(dict[tuple[str, tuple[Variable, ...]], Formula]):
         return self[key]
 
 
-def _with_history(
-    state: Structure, locations: Sequence[Place], possible: Formula, arguments: Mapping[Variable, Any]
+def _generate_history_choices(
+    state: Structure, locations: Sequence[Location], possible: Formula, arguments: Mapping[Variable, Any]
 ) -> Iterator[Structure]:
     """Yield the state with every assignment to these locations, except for those that certainly disable the action."""
     if not locations:
@@ -176,7 +176,7 @@ def _with_history(
         chosen = Structure.known(state.universes, state.true, values)
         partly_known = Structure(state.universes, state.true, dict(state.true), values)
         if evaluate(possible, partly_known, arguments) is not False:
-            yield from _with_history(chosen, others, possible, arguments)
+            yield from _generate_history_choices(chosen, others, possible, arguments)
 
 
 def hold_in_every_state(mapping: RefinementMap, model: Model, taken: Sequence[Transition], *, one_history: bool = False) -> Held:
@@ -184,15 +184,15 @@ def hold_in_every_state(mapping: RefinementMap, model: Model, taken: Sequence[Tr
 
     If history grows forever, as time does, `one_history` checks a single history per state. Raises Disproved.
     """
-    runner = Carrier(mapping.specification, mapping.read(model, taken))
-    start = first_state(model), runner.first()
-    visited = {start[0] if one_history else _key(*start)}
+    runner = SpecificationRunner(mapping.specification, mapping.read(model, taken))
+    start = make_initial_state(model), runner.make_initial_state()
+    visited = {start[0] if one_history else _make_key(*start)}
     waiting = deque([start])
     while waiting:
         system, state = waiting.popleft()
-        for action, reached in successors(model, system):
-            carried = runner.follow(state, local_steps(system, action))
-            key = reached if one_history else _key(reached, carried)
+        for action, reached in generate_successors(model, system):
+            carried = runner.follow(state, list_local_steps(system, action))
+            key = reached if one_history else _make_key(reached, carried)
             if key not in visited:
                 visited.add(key)
                 waiting.append((reached, carried))
@@ -201,27 +201,27 @@ def hold_in_every_state(mapping: RefinementMap, model: Model, taken: Sequence[Tr
 
 def hold_along(mapping: RefinementMap, model: Model, steps: int, random: Random) -> Held:
     """Check the invariants along a random run of a model. Raises Disproved."""
-    run = list(random_run(model, steps, random))
-    runner = Carrier(mapping.specification, mapping.read(model, [step for taken in run for step in taken]))
-    state = runner.first()
+    run = list(generate_random_run(model, steps, random))
+    runner = SpecificationRunner(mapping.specification, mapping.read(model, [step for taken in run for step in taken]))
+    state = runner.make_initial_state()
     for taken in run:
         state = runner.follow(state, taken)
     return Held(len(run) + 1, len(runner.invariants))
 
 
-def random_run(model: Model, steps: int, random: Random) -> Iterator[list[Transition]]:
+def generate_random_run(model: Model, steps: int, random: Random) -> Iterator[list[Transition]]:
     """Yield the local steps of up to `steps` actions, each chosen at random among the enabled ones."""
-    state = first_state(model)
+    state = make_initial_state(model)
     for _ in range(steps):
-        possible = list(successors(model, state))
+        possible = list(generate_successors(model, state))
         if not possible:
             return
         action, reached = random.choice(possible)
-        yield local_steps(state, action)
+        yield list_local_steps(state, action)
         state = reached
 
 
-def local_steps(state: GlobalState, action: Action) -> list[Transition]:
+def list_local_steps(state: GlobalState, action: Action) -> list[Transition]:
     """Return the local steps of an action, each with the local state before it."""
     locals_ = list(state.locals)
     taken: list[Transition] = []
@@ -231,7 +231,7 @@ def local_steps(state: GlobalState, action: Action) -> list[Transition]:
     return taken
 
 
-def _key(system: GlobalState, state: Structure) -> Hashable:
+def _make_key(system: GlobalState, state: Structure) -> Hashable:
     relations = frozenset((symbol, frozenset(tuples)) for symbol, tuples in state.true.items() if not symbol.rigid)
     functions = frozenset(
         (symbol, frozenset(values.items())) for symbol, values in state.values.items() if symbol.ghost or not symbol.rigid
@@ -246,7 +246,7 @@ def _differs(symbol: Symbol, before: Structure, after: Structure) -> bool:
     return before.values[symbol] != after.values[symbol]
 
 
-def _elements(steps: Iterable[Abstract]) -> dict[Sort, Sequence[Any]]:
+def _collect_messages(steps: Iterable[Abstract]) -> dict[Sort, Sequence[Any]]:
     """Return the messages of all steps, by sort."""
     found: dict[Sort, dict[Any, None]] = {}
     for step in steps:
@@ -255,7 +255,7 @@ def _elements(steps: Iterable[Abstract]) -> dict[Sort, Sequence[Any]]:
     return {sort: list(elements) for sort, elements in found.items()}
 
 
-def _contents(steps: Iterable[Abstract]) -> dict[Function, dict[tuple[Any, ...], Any]]:
+def _collect_message_contents(steps: Iterable[Abstract]) -> dict[Function, dict[tuple[Any, ...], Any]]:
     """Return the contents of the messages in all steps. What only the sender determines thus stays with the message."""
     found: dict[Function, dict[tuple[Any, ...], Any]] = {}
     for step in steps:

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any, NamedTuple, cast
 
-from kubeproof.conformance.refinement.once import Alike
+from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.refinement.scope import Scope
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
@@ -60,7 +60,7 @@ class Known:
         tuples = self.true if holds else self.closed
         tuples.setdefault(relation, set()).add(arguments)
 
-    def within(self, symbols: AbstractSet[Symbol]) -> Known:
+    def restrict_to(self, symbols: AbstractSet[Symbol]) -> Known:
         """Return the knowledge about these symbols only."""
         return Known(
             {relation: tuples for relation, tuples in self.true.items() if relation in symbols},
@@ -96,7 +96,7 @@ class Known:
         closed = any(arguments[:end] in self.closed.get(relation, NONE) for end in range(len(arguments) + 1))
         return closed and arguments not in self.true.get(relation, NONE)
 
-    def tells_the_same(self, other: Known, relation: Relation) -> bool:
+    def agrees_on(self, other: Known, relation: Relation) -> bool:
         """Return whether both have the same knowledge of a relation."""
         same_true = self.true.get(relation) == other.true.get(relation)
         return same_true and self.closed.get(relation) == other.closed.get(relation)
@@ -169,57 +169,57 @@ class NotAllowed(Exception):
         return "" if self.symbol is None else self.symbol.name
 
 
-class Judge:
+class StepChecker:
     """Checks the steps of one world. Changes of the symbols in `ignoring` are not checked, as a control for tests."""
 
     def __init__(self, specification: Specification, world: World, ignoring: AbstractSet[Symbol] = frozenset()) -> None:
         self._world = world
         self._ignoring = ignoring
-        self._actions = {name: without_ghosts(action) for name, action in specification.actions.items()}
+        self._actions = {name: erase_ghosts(action) for name, action in specification.actions.items()}
         axioms = {name: axiom.formula for name, axiom in specification.axioms.items()}
         self._axioms = {name: formula for name, formula in axioms.items() if self._is_fixed(*symbols_of(formula))}
         self._axioms_of_steps = {name: formula for name, formula in axioms.items() if name not in self._axioms}
         self._initially = {name: formula for name, formula in specification.initially.items() if not has_ghosts(formula)}
         self._rigid = {relation: cast(Tuples, Indexed(tuples)) for relation, tuples in world.rigid.items()}
-        self._nothing = self._known_of_nothing(specification)
+        self._nothing = self._build_unknown_structure(specification)
         of_steps = [relation for relation in self._nothing.possible if not self._is_fixed(relation)]
         self._about = {sort: [relation for relation in of_steps if sort in relation.sorts] for sort in specification.sorts}
         self._befores: dict[Known, Structure] = {}
         self._scopes: dict[tuple[str, ...], Scope] = {}
         self._known: dict[tuple[Known, Scope], Known] = {}
         self._facts: dict[tuple[Facts, Scope], Facts] = {}
-        self._alike: Alike[Known] = Alike()
+        self._alike: ContentInterner[Known] = ContentInterner()
         self._kept: dict[tuple[Known, Known, Scope], bool] = {}
         self._allowed: dict[tuple[Hashable, ...], bool] = {}
         self._told = Scope(frozenset(chain.from_iterable(map(symbols_of, self._axioms_of_steps.values()))), frozenset())
         self._well_told: dict[tuple[Hashable, ...], bool] = {}
 
-    def judge(self, step: Abstract) -> tuple[str, ...]:
+    def check(self, step: Abstract) -> tuple[str, ...]:
         """Return the names of the actions that explain the step; none for a stutter. Raises NotAllowed."""
         names = tuple([call.action for call in step.calls])
         # The cached check can only accept. Every other step is checked in full, which also finds the reason for a rejection.
-        if self._is_seen_to_be_allowed(step, names):
+        if self._is_allowed_within_scope(step, names):
             return names
-        return self._judge(step)
+        return self._check_fully(step)
 
-    def _is_seen_to_be_allowed(self, step: Abstract, names: tuple[str, ...]) -> bool:
+    def _is_allowed_within_scope(self, step: Abstract, names: tuple[str, ...]) -> bool:
         """Return whether the step is allowed within the scope of its actions, and changes nothing outside of it.
 
         Many steps are equal within the scope, so the verdict is cached.
         """
         if names not in self._scopes:
-            self._scopes[names] = Scope.of(self._actions[name] for name in names)
+            self._scopes[names] = Scope.from_actions(self._actions[name] for name in names)
         scope = self._scopes[names]
         newly_claimed = {relation for relation, _ in step.claims - step.given}
         if not newly_claimed <= scope.symbols or not self._keeps(step.before, step.after, scope):
             return False
         if not names:
-            return self._is_well_told(step)
+            return self._has_valid_messages(step)
         narrow = self._narrow(step, scope)
         key = narrow.key
         if key not in self._allowed:
             self._allowed[key] = self._is_allowed(narrow)
-        return self._allowed[key] and self._is_well_told(step)
+        return self._allowed[key] and self._has_valid_messages(step)
 
     def _keeps(self, before: Known, after: Known, scope: Scope) -> bool:
         if before is after:
@@ -232,22 +232,22 @@ class Judge:
     def _narrow(self, step: Abstract, scope: Scope) -> Abstract:
         """Return the part of a step that is in scope."""
         return Abstract(
-            self._known_within(step.before, scope),
-            self._facts_within(step.given, scope),
+            self._restrict_known(step.before, scope),
+            self._restrict_facts(step.given, scope),
             step.calls,
-            self._known_within(step.after, scope),
-            self._facts_within(step.claims, scope),
+            self._restrict_known(step.after, scope),
+            self._restrict_facts(step.claims, scope),
             {sort: elements for sort, elements in step.elements.items() if sort in scope.sorts},
             {function: values for function, values in step.values.items() if function in scope.symbols},
         )
 
-    def _known_within(self, known: Known, scope: Scope) -> Known:
+    def _restrict_known(self, known: Known, scope: Scope) -> Known:
         key = known, scope
         if key not in self._known:
-            self._known[key] = self._alike(known.within(scope.symbols))
+            self._known[key] = self._alike(known.restrict_to(scope.symbols))
         return self._known[key]
 
-    def _facts_within(self, facts: Facts, scope: Scope) -> Facts:
+    def _restrict_facts(self, facts: Facts, scope: Scope) -> Facts:
         key = facts, scope
         if key not in self._facts:
             self._facts[key] = frozenset([fact for fact in facts if fact[0] in scope.symbols])
@@ -255,43 +255,43 @@ class Judge:
 
     def _is_allowed(self, step: Abstract) -> bool:
         try:
-            self._follow(step, self.structure(step))
+            self._follow(step, self.build_structure(step))
         except NotAllowed:
             return False
         return True
 
-    def _is_well_told(self, step: Abstract) -> bool:
+    def _has_valid_messages(self, step: Abstract) -> bool:
         """Return whether the messages received and sent satisfy the axioms."""
         if not self._axioms_of_steps:
             return True
-        key = self._known_within(step.before, self._told), self._facts_within(step.given, self._told), step.messages
+        key = self._restrict_known(step.before, self._told), self._restrict_facts(step.given, self._told), step.messages
         if key not in self._well_told:
-            self._well_told[key] = _untrue(self._axioms_of_steps, self.structure(step)) is None
+            self._well_told[key] = _find_untrue_axiom(self._axioms_of_steps, self.build_structure(step)) is None
         return self._well_told[key]
 
-    def unmet(self) -> str | None:
+    def find_unmet_axiom(self) -> str | None:
         """Return the name of an axiom that is not known to hold in the world. The specification then guarantees nothing."""
-        return _untrue(self._axioms, self._initial(Known()))
+        return _find_untrue_axiom(self._axioms, self._build_initial_structure(Known()))
 
-    def contradicted(self, first: Known) -> str | None:
+    def find_violated_initial_condition(self, first: Known) -> str | None:
         """Return the name of a condition on initial states that is false in the given one."""
-        state = self._initial(first)
+        state = self._build_initial_structure(first)
         return next((name for name, formula in self._initially.items() if evaluate(formula, state) is False), None)
 
     def trace(self, step: Abstract) -> Iterator[tuple[Call, Structure]]:
         """Yield each action of a step with the state before it. Guards are not checked."""
-        state = self.structure(step)
+        state = self.build_structure(step)
         for call in step.calls:
             yield call, state
             action = self._actions[call.action]
             state = after(action, state, _bind(action, call))
 
-    def _initial(self, first: Known) -> Structure:
-        return self.structure(Abstract(first, frozenset(), (), first, frozenset()))
+    def _build_initial_structure(self, first: Known) -> Structure:
+        return self.build_structure(Abstract(first, frozenset(), (), first, frozenset()))
 
-    def _judge(self, step: Abstract) -> tuple[str, ...]:
-        state = self.structure(step)
-        if (axiom := _untrue(self._axioms_of_steps, state)) is not None:
+    def _check_fully(self, step: Abstract) -> tuple[str, ...]:
+        state = self.build_structure(step)
+        if (axiom := _find_untrue_axiom(self._axioms_of_steps, state)) is not None:
             raise NotAllowed(None, None, None, f"the step violates an axiom: {axiom}")
         return self._follow(step, state)
 
@@ -299,13 +299,13 @@ class Judge:
         """Apply the actions one after the other, and compare the result with the step."""
         done: list[str] = []
         for call in step.calls:
-            state = self._do(call, state)
+            state = self._apply_action(call, state)
             done.append(call.action)
         self._require_known(step, state, done)
         self._require_claims(step.claims, state, done)
         return tuple(done)
 
-    def _do(self, call: Call, state: Structure) -> Structure:
+    def _apply_action(self, call: Call, state: Structure) -> Structure:
         action = self._actions[call.action]
         arguments = _bind(action, call)
         for guard, holds in enabled(action, state, arguments).items():
@@ -320,11 +320,11 @@ class Judge:
         changed = {symbol for name in done for symbol in self._actions[name].updates}
         for relation, tuples in step.after.true.items():
             if relation in changed or tuples != step.before.true.get(relation):
-                self._require(relation, _outside(tuples, state.true[relation]), "true", done)
+                self._require(relation, _subtract(tuples, state.true[relation]), "true", done)
         for relation, prefixes in step.after.closed.items():
-            if relation in changed or not step.before.tells_the_same(step.after, relation):
-                possible = (at for prefix in prefixes for at in _beginning_with(prefix, state.possible[relation]))
-                self._require(relation, _outside(possible, step.after.true.get(relation, NONE)), "false", done)
+            if relation in changed or not step.before.agrees_on(step.after, relation):
+                possible = (at for prefix in prefixes for at in _select_by_prefix(prefix, state.possible[relation]))
+                self._require(relation, _subtract(possible, step.after.true.get(relation, NONE)), "false", done)
         for function, values in step.after.values.items():
             if function in changed or values != step.before.values.get(function):
                 computed = state.values[function]
@@ -341,34 +341,34 @@ class Judge:
             # The order of a set depends on the hash seed, and the message must be the same in every run.
             arguments = ", ".join(map(str, min(wrong, key=str)))
             what = f"{symbol.name}({arguments}) is {expected} afterwards"
-            raise NotAllowed(done[-1] if done else None, None, symbol, f"{what}, but {_explained(done)}")
+            raise NotAllowed(done[-1] if done else None, None, symbol, f"{what}, but {_describe_actions(done)}")
 
     # ---- knowledge as a structure
 
-    def structure(self, step: Abstract) -> Structure:
+    def build_structure(self, step: Abstract) -> Structure:
         """Return what is known before a step."""
-        before = self._before(step.before)
+        before = self._build_local_structure(step.before)
         implied: dict[Relation, Tuples] = {}
         for relation, arguments in step.given:
             implied.setdefault(relation, set(before.true[relation])).add(arguments)
         universes = {**before.universes, **step.elements}
         contents = {function: {**values, **before.values.get(function, {})} for function, values in step.values.items()}
         about = chain.from_iterable(self._about[sort] for sort in step.elements)
-        possible = {each: self._possible(each, step.before, universes) for each in about}
+        possible = {each: self._make_possible_tuples(each, step.before, universes) for each in about}
         return Structure(universes, {**before.true, **implied}, {**before.possible, **possible}, {**before.values, **contents})
 
-    def _before(self, known: Known) -> Structure:
+    def _build_local_structure(self, known: Known) -> Structure:
         """Return the part of the structure that does not depend on the received message. Many steps share it."""
         if known not in self._befores:
             nothing = self._nothing
             true = {**nothing.true, **known.true, **self._rigid}
-            closed = {relation: self._possible(relation, known, nothing.universes) for relation in known.closed}
+            closed = {relation: self._make_possible_tuples(relation, known, nothing.universes) for relation in known.closed}
             values = {function: {**nothing.values[function], **assigned} for function, assigned in known.values.items()}
             possible = {**nothing.possible, **closed}
             self._befores[known] = Structure(nothing.universes, true, possible, {**nothing.values, **values})
         return self._befores[known]
 
-    def _known_of_nothing(self, specification: Specification) -> Structure:
+    def _build_unknown_structure(self, specification: Specification) -> Structure:
         """Return the structure in which only the facts of the world are known."""
         symbols = [symbol for symbol in specification.symbols if symbol.rigid or not symbol.ghost]
         universes = {**dict.fromkeys(specification.sorts, ()), **self._world.universes}
@@ -376,11 +376,11 @@ class Judge:
         return Structure(
             universes,
             {**dict.fromkeys(relations, NONE), **self._rigid},
-            {**{relation: self._possible(relation, Known(), universes) for relation in relations}, **self._rigid},
+            {**{relation: self._make_possible_tuples(relation, Known(), universes) for relation in relations}, **self._rigid},
             {symbol: dict(self._world.values.get(symbol, {})) for symbol in symbols if isinstance(symbol, Function)},
         )
 
-    def _possible(self, relation: Relation, known: Known, universes: Mapping[Sort, Sequence[Any]]) -> Open:
+    def _make_possible_tuples(self, relation: Relation, known: Known, universes: Mapping[Sort, Sequence[Any]]) -> Open:
         elements = [universes[sort] for sort in relation.sorts]
         return Open(elements, known.true.get(relation, NONE), known.closed.get(relation, NONE))
 
@@ -395,30 +395,30 @@ def _bind(action: Action, call: Call) -> dict[Variable, Any]:
     return {parameter: given[parameter.name] for parameter in action.parameters if parameter.name in given}
 
 
-def _outside(found: Iterable[Tuple], known: Container[Tuple]) -> Tuples:
+def _subtract(found: Iterable[Tuple], known: Container[Tuple]) -> Tuples:
     return {at for at in found if at not in known}
 
 
-def _beginning_with(prefix: Tuple, tuples: AbstractSet[Tuple]) -> Iterable[Tuple]:
+def _select_by_prefix(prefix: Tuple, tuples: AbstractSet[Tuple]) -> Iterable[Tuple]:
     """Return the tuples with this prefix."""
     if isinstance(tuples, Lazily):
         return tuples.matching(dict(enumerate(prefix)))
     return (at for at in tuples if at[: len(prefix)] == prefix)
 
 
-def _untrue(axioms: Mapping[str, Formula], state: Structure) -> str | None:
+def _find_untrue_axiom(axioms: Mapping[str, Formula], state: Structure) -> str | None:
     return next((name for name, formula in axioms.items() if evaluate(formula, state) is not True), None)
 
 
-def without_ghosts(action: Action) -> Action:
+def erase_ghosts(action: Action) -> Action:
     """Return the action as implementations must satisfy it, without history variables."""
     erased = Action(action.name, action.parameters, action.says)
-    erased.guards = {name: guard for name, guard in action.guards.items() if name not in ghost_guards(action)}
+    erased.guards = {name: guard for name, guard in action.guards.items() if name not in find_ghost_guards(action)}
     erased.updates = {symbol: update for symbol, update in action.updates.items() if not symbol.ghost}
     return erased
 
 
-def ghost_guards(action: Action) -> set[str]:
+def find_ghost_guards(action: Action) -> set[str]:
     """Return the guards that read history variables. An invariant must ensure that a suitable history exists."""
     return {name for name, guard in action.guards.items() if has_ghosts(guard)}
 
@@ -428,5 +428,5 @@ def has_ghosts(formula: Formula) -> bool:
     return any(symbol.ghost and not symbol.rigid for symbol in symbols_of(formula))
 
 
-def _explained(done: Sequence[str]) -> str:
+def _describe_actions(done: Sequence[str]) -> str:
     return f"not by {', '.join(done)}" if done else "no action explains it"

@@ -38,7 +38,7 @@ class Locality:
     """Divides the symbols of a specification into those of components and those of messages.
 
     An action belongs to the component in its first parameter. History variables (ghosts) belong to no component: any action may
-    change them. Guards that read them are handled separately (`ghost_guards` in judge.py).
+    change them. Guards that read them are handled separately (`find_ghost_guards` in judge.py).
     """
 
     own: AbstractSet[Symbol]
@@ -46,16 +46,16 @@ class Locality:
     sent: AbstractSet[Symbol]
     """The tuples of these symbols stay true once they are."""
 
-    def breaches(self, specification: Specification) -> Iterator[str]:
+    def find_breaches(self, specification: Specification) -> Iterator[str]:
         """Yield the reads and changes that break these rules; none if the specification is local."""
         for action in specification.actions.values():
             for name, guard in action.guards.items():
-                yield from (f"{action.name}.{name} {what}" for what in self._reads(guard, action.parameters[0]))
+                yield from (f"{action.name}.{name} {what}" for what in self._find_illegal_reads(guard, action.parameters[0]))
             for symbol, update in action.updates.items():
                 if not symbol.ghost:
-                    yield from (f"{action.name} {what}" for what in self._changes(action, symbol, update))
+                    yield from (f"{action.name} {what}" for what in self._find_illegal_changes(action, symbol, update))
 
-    def _reads(self, expression: Expression, owner: Variable, positive: bool = True) -> Iterator[str]:
+    def _find_illegal_reads(self, expression: Expression, owner: Variable, positive: bool = True) -> Iterator[str]:
         """Yield the reads that break the rules: of other components' tuples, or whether something was not sent."""
         if isinstance(expression, Apply | Holds):
             symbol = expression.symbol
@@ -70,32 +70,32 @@ class Locality:
                 yield f"reads {symbol.name}, which no component owns"
         if isinstance(expression, Choice):
             # A condition counts both when it is true and when it is false. The loop below covers the other polarity.
-            yield from self._reads(expression.condition, owner, False)
+            yield from self._find_illegal_reads(expression.condition, owner, False)
         polarity = not positive if isinstance(expression, Not) else positive
         for part in children(expression):
-            yield from self._reads(part, owner, polarity)
+            yield from self._find_illegal_reads(part, owner, polarity)
 
-    def _changes(self, action: Action, symbol: Symbol, update: Update) -> Iterator[str]:
+    def _find_illegal_changes(self, action: Action, symbol: Symbol, update: Update) -> Iterator[str]:
         assert isinstance(symbol, Relation | Function)
         (parameters, body) = update
         owner = action.parameters[0]
         before = symbol(*parameters)
         has_owner = bool(parameters) and parameters[0].sort is owner.sort
-        keeps_others = has_owner and _proved((parameters[0] == owner) | _same(before, body))
+        keeps_others = has_owner and _is_valid((parameters[0] == owner) | _make_equality(before, body))
         if symbol in self.own and not keeps_others:
             yield f"changes {symbol.name} of others"
-        elif symbol in self.sent and not _proved(before >> body):
+        elif symbol in self.sent and not _is_valid(before >> body):
             yield f"takes {symbol.name} back"
         elif symbol not in self.own | self.sent:
             yield f"changes {symbol.name}, which no component owns"
         new_value = substitute(body, {parameters[0]: owner}) if keeps_others else body
-        yield from (f"makes {symbol.name} of what it {what}" for what in self._reads(new_value, owner))
+        yield from (f"makes {symbol.name} of what it {what}" for what in self._find_illegal_reads(new_value, owner))
 
 
-def _same(before: Any, after: Any) -> Formula:
+def _make_equality(before: Any, after: Any) -> Formula:
     return iff(before, after) if isinstance(before, Formula) else before == after
 
 
-def _proved(goal: Formula) -> bool:
+def _is_valid(goal: Formula) -> bool:
     """Return whether a formula holds in all structures."""
     return prove(Obligation("", "", tuple(free_variables(goal)), {}, goal), Translator()).status is Status.PROVED

@@ -21,9 +21,9 @@ from kubeproof.conformance.explore.fair_graph import FairGraph
 from kubeproof.conformance.explore.fairness import Marks
 from kubeproof.conformance.explore.state_graph import StateGraph
 from kubeproof.conformance.explore.system import Transition
-from kubeproof.conformance.refinement.judge import Abstract, Judge, Known, has_ghosts
+from kubeproof.conformance.refinement.judge import Abstract, Known, StepChecker, has_ghosts
 from kubeproof.conformance.refinement.maps import Part, Progress, Reading
-from kubeproof.conformance.refinement.once import Alike, Once
+from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.refinement.whole import Explainer, StateMapping
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.evaluator import evaluate
@@ -43,7 +43,7 @@ class Truth(NamedTuple):
     possibly: Marks
 
     @classmethod
-    def of(cls, results: Sequence[bool | None]) -> Truth:
+    def from_results(cls, results: Sequence[bool | None]) -> Truth:
         """Convert results of the evaluator, in which None means unknown."""
         certainly = np.array([bool(result) for result in results], np.bool_)
         possibly = np.array([result is None or result for result in results], np.bool_)
@@ -66,7 +66,7 @@ class MappedGraph:
         self.graph = graph
         self.universes = reading.world.universes
         self.progress = reading.progress
-        self._judge = Judge(specification, reading.world)
+        self._judge = StepChecker(specification, reading.world)
         steps = (*reading.prepared, *reading.steps)
         covered = {id(step): reading.abstract(step) for step in steps}
         self._steps = [covered.get(id(step)) for step in graph.steps]
@@ -83,16 +83,16 @@ class MappedGraph:
     def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
         """Evaluate a formula in each state. No implementation has history variables, so a formula with any is unknown."""
         if has_ghosts(formula):
-            return Truth.of([None] * len(self.graph.rows))
+            return Truth.from_results([None] * len(self.graph.rows))
         distinct, which = self._project(frozenset(symbols_of(formula)))
         steps = [Abstract(known, frozenset(), (), known, frozenset(), dict(elements)) for known, elements in distinct]
-        truth = Truth.of([evaluate(formula, self._judge.structure(step), values) for step in steps])
+        truth = Truth.from_results([evaluate(formula, self._judge.build_structure(step), values) for step in steps])
         return Truth(truth.certainly[which], truth.possibly[which])
 
     def _find_projections(self, symbols: frozenset[Any]) -> tuple[list[Part], Ints]:
         """Return the states that differ in these symbols, and for each state of the graph which of them it is."""
         rows = self.graph.rows
-        narrow: Once[Known, Known] = Alike[Known]().once(lambda known: known.within(symbols))
+        narrow: IdentityCache[Known, Known] = ContentInterner[Known]().memoize(lambda known: known.restrict_to(symbols))
         parts: dict[Part, int] = {}
         numbers = np.zeros((rows.shape[1], rows.max() + 1), np.int64)
         for key, (known, elements) in self._parts.items():
@@ -110,7 +110,7 @@ class MappedGraph:
         values = {variable: element for variable, element in values.items() if variable in read}
         key = assumptions, *values.values()
         if key not in self._calm:
-            breaks = ~Truth.of([step is None or self._is_calm(step, assumptions, values) for step in self._steps])
+            breaks = ~Truth.from_results([step is None or self._is_calm(step, assumptions, values) for step in self._steps])
             self._calm[key] = ~Truth(*(self.graph.mark_edges(of_steps) | self._has_fault for of_steps in breaks))
         return self._calm[key]
 
@@ -156,8 +156,8 @@ class WhollyMappedGraph:
     def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
         """Evaluate a formula in each state."""
         if any(values[variable] is None for variable in free_variables(formula)):
-            return Truth.of([None] * len(self._states))
-        return Truth.of([evaluate(formula, state, values) for state in self._states])
+            return Truth.from_results([None] * len(self._states))
+        return Truth.from_results([evaluate(formula, state, values) for state in self._states])
 
     def evaluate_calm(self, assumptions: Assumptions, _values: Mapping[Variable, Any]) -> Truth:
         """Return for each edge whether it may recur forever. That is unknown for an action with a calm guard."""

@@ -1,4 +1,5 @@
-"""Two small caches for refinement mappings: memoization by identity (`Once`), and interning by content (`Alike`).
+"""Two small caches for refinement mappings: memoization by identity (`IdentityCache`), and interning by content
+(`ContentInterner`).
 
 The same local state occurs in many steps of an exploration, and many local states map to the same state of the specification.
 Together the two translate each state once, and return one object for equal results, so that later caches can compare by
@@ -16,7 +17,7 @@ Value = TypeVar("Value")
 Made = TypeVar("Made")
 
 
-class Once(Generic[Value, Made]):
+class IdentityCache(Generic[Value, Made]):
     """Calls a function once for each object.
 
     Objects are distinguished by identity: a local state is one object in all steps of an exploration, and hashing it takes
@@ -43,7 +44,7 @@ class HasContent(Protocol):
 Content = TypeVar("Content", bound=HasContent)
 
 
-class Alike(Generic[Content]):
+class ContentInterner(Generic[Content]):
     """Returns one object for all with the same content."""
 
     def __init__(self) -> None:
@@ -56,6 +57,6 @@ class Alike(Generic[Content]):
             self._first.append(value)
         return self._first[number]
 
-    def once(self, make: Callable[[Value], Content]) -> Once[Value, Content]:
+    def memoize(self, make: Callable[[Value], Content]) -> IdentityCache[Value, Content]:
         """Memoize a function whose results are interned."""
-        return Once(lambda value: self(make(value)))
+        return IdentityCache(lambda value: self(make(value)))

@@ -21,7 +21,7 @@ class Scope(NamedTuple):
     sorts: frozenset[Sort]
 
     @classmethod
-    def of(cls, actions: Iterable[Action]) -> Scope:
+    def from_actions(cls, actions: Iterable[Action]) -> Scope:
         """Return the combined scope of some actions."""
         symbols: set[Symbol] = set()
         sorts: set[Sort] = set()
@@ -29,15 +29,15 @@ class Scope(NamedTuple):
             symbols.update(action.updates)
             for formula in (*action.guards.values(), *(update.body for update in action.updates.values())):
                 symbols.update(symbols_of(formula))
-                sorts.update(_quantified(formula))
+                sorts.update(_list_quantified_sorts(formula))
         sorts.update(sort for symbol in symbols for sort in symbol.sorts)
         return cls(frozenset(symbols), frozenset(sorts))
 
 
-def _quantified(expression: Expression) -> Iterator[Sort]:
+def _list_quantified_sorts(expression: Expression) -> Iterator[Sort]:
     if isinstance(expression, Quantified):
         yield from (variable.sort for variable in expression.variables)
     if isinstance(expression, Count):
         yield expression.member.sort
     for part in children(expression):
-        yield from _quantified(part)
+        yield from _list_quantified_sorts(part)

@@ -14,7 +14,7 @@ from itertools import product
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.counterexample import Way
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action as ModelAction
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.details.exploration import RefinementCounts
@@ -46,7 +46,7 @@ class Comparison:
     problem: str = ""
     way: Way = field(default_factory=list)
 
-    def details(self) -> RefinementCounts:
+    def make_details(self) -> RefinementCounts:
         """Return the details of a result, as a check of local steps has them."""
         refused_by = {self.problem: 1} if self.problem else {}
         return RefinementCounts(self.steps, len(refused_by), dict(self.actions), refused_by)
@@ -57,7 +57,7 @@ def compare(mapping: StateMapping, model: Model, limits: Limits) -> Comparison:
     spec = mapping.specification
     explainer = Explainer(spec, limits)
     comparison = Comparison(actions=Counter(dict.fromkeys(spec.actions, 0)))
-    first = first_state(model)
+    first = make_initial_state(model)
     comparison.problem = _check_start(spec, mapping.abstract(first))
     parents: dict[GlobalState, tuple[GlobalState, ModelAction] | None] = {first: None}
     todo = deque([first])
@@ -65,7 +65,7 @@ def compare(mapping: StateMapping, model: Model, limits: Limits) -> Comparison:
         limits.check()
         state = todo.popleft()
         before = mapping.abstract(state)
-        for action, reached in successors(model, state):
+        for action, reached in generate_successors(model, state):
             comparison.steps += 1
             later = mapping.abstract(reached)
             if (names := explainer.explain(before, later)) is None:

@@ -15,14 +15,14 @@ from collections.abc import Sequence
 from importlib.util import find_spec
 from typing import BinaryIO
 
-from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 
 def require_extra() -> None:
     """Raise InvalidInput if Jinja is missing. Commands call this first, since an error after the work would hide the verdict."""
     if find_spec("jinja2") is None:
-        raise InvalidInput("--report", None, f"needs the extra `report`: {how_to_get('report')}")
+        raise InvalidInput("--report", None, f"needs the extra `report`: {format_install_command('report')}")
 
 
 def write_report(file: BinaryIO, results: Sequence[Result]) -> None:

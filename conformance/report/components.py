@@ -10,24 +10,24 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import structs
 
-from kubeproof.conformance.report.operators import ITEMS_MAX, count_tests, cut, labelled, operator_lines
-from kubeproof.conformance.report.results import INDENT, printable
+from kubeproof.conformance.report.operators import ITEMS_MAX, count_tests, format_operator_result, label_lines, truncate_lines
+from kubeproof.conformance.report.results import INDENT, make_printable
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow, KnownHazard
 from kubeproof.conformance.run.verdict import Result
 
 
-def component_lines(result: Result) -> list[str]:
+def format_component_result(result: Result) -> list[str]:
     """Return the result for people. `--json` and `--report` have everything that is cut here."""
     details = result.details
     lines = []
     if isinstance(details, ComponentDetails) and details.table:
         if details.version:
-            lines += labelled("version", [details.version])
-        lines += labelled("tests", _format_table(details.table))
+            lines += label_lines("version", [details.version])
+        lines += label_lines("tests", _format_table(details.table))
         for hazard in details.hazards:
-            lines += labelled("hazard", [*_describe(hazard)])
-        lines += labelled("differs", cut([difference.message for difference in details.differences], ITEMS_MAX))
-    return [*operator_lines(result), *(f"{INDENT}{printable(line)}" for line in lines)]
+            lines += label_lines("hazard", [*_describe_hazard(hazard)])
+        lines += label_lines("differs", truncate_lines([difference.message for difference in details.differences], ITEMS_MAX))
+    return [*format_operator_result(result), *(f"{INDENT}{make_printable(line)}" for line in lines)]
 
 
 def tabulate_faults(rows: Sequence[FaultRow]) -> list[Sequence[str]]:
@@ -45,7 +45,7 @@ def _format_table(rows: Sequence[FaultRow]) -> list[str]:
     return lines
 
 
-def _describe(hazard: KnownHazard) -> Iterator[str]:
+def _describe_hazard(hazard: KnownHazard) -> Iterator[str]:
     example = f"such as if {hazard.fault}" if hazard.fault else "even without a fault"
     yield f"{hazard.id}: {hazard.effect}"
     yield f"  {count_tests(hazard.faults)}, {example}"

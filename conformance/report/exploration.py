@@ -12,36 +12,36 @@ from dataclasses import replace
 
 from msgspec import UNSET
 
-from kubeproof.conformance.report.hazards import story_of_hazard, summary_of
-from kubeproof.conformance.report.results import INDENT, lines_for_people, printable
+from kubeproof.conformance.report.hazards import explain_hazard, summarize_hazards
+from kubeproof.conformance.report.results import INDENT, format_result, make_printable
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
 from kubeproof.conformance.run.properties import ENDED_EARLY
-from kubeproof.conformance.run.verdict import Result, Verdict, steps_text
+from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 
-def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
+def format_exploration(result: Result, *, verbose: bool = False) -> list[str]:
     """Return the lines of a result. With `verbose`, they include the statistics of the search."""
     details = ExplorationDetails() | result.details  # An input that cannot be read has only the common fields.
     if not verbose:
         _remove_statistics(details)
-    lines = lines_for_people(replace(result, details=details))
-    if summary := summary_of(result):
-        lines[0] += f"  {printable(summary)}"
+    lines = format_result(replace(result, details=details))
+    if summary := summarize_hazards(result):
+        lines[0] += f"  {make_printable(summary)}"
     if details.prevention:
-        lines.append(f"{INDENT}prevented by: {printable(details.prevention)}")
+        lines.append(f"{INDENT}prevented by: {make_printable(details.prevention)}")
     for spec, counts in (details.refines or {}).items():
-        lines.append(INDENT + _refinement(spec, counts))
+        lines.append(INDENT + _format_refinement(spec, counts))
     for id_, why in (details.not_judged or {}).items():
         if not why.startswith(ENDED_EARLY):
-            lines.append(f"{INDENT}not checked: {printable(id_)}: {printable(why)}")
+            lines.append(f"{INDENT}not checked: {make_printable(id_)}: {make_printable(why)}")
     is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
     if result.verdict is Verdict.VIOLATED and details.as_expected is False and is_scenario:
         which = f" ({details.expected_property})" if details.expected_property else ""
         lines.append(f"{INDENT}expected: {details.expected}{which}")
     if not details.counterexample:
-        lines += [*_format_hazards(details), *_bounds(details.bounds or {}), *_format_statistics(details)]
+        lines += [*_format_hazards(details), *_format_bounds(details.bounds or {}), *_format_statistics(details)]
     elif details.needs_all_steps:
-        lines += _bounds(details.bounds or {})
+        lines += _format_bounds(details.bounds or {})
     return lines
 
 
@@ -65,19 +65,19 @@ def _format_hazards(details: ExplorationDetails) -> Iterator[str]:
     if not details.complete:
         absence = "not reached so far"
     elif details.bounds:
-        within = ", ".join(f"{printable(name)}={bound.value}" for name, bound in details.bounds.items())
+        within = ", ".join(f"{make_printable(name)}={bound.value}" for name, bound in details.bounds.items())
         absence = f"not reachable within {within}"
     else:
         absence = "cannot happen"
     for hazard in details.observable or ():
         if hazard.steps is None:
-            yield f"{INDENT}{absence}: {printable(hazard.id)}"
+            yield f"{INDENT}{absence}: {make_printable(hazard.id)}"
         else:
-            yield f"{INDENT}can happen after {steps_text(len(hazard.steps))}: {hazard.sentence}"
-            yield from (f"{INDENT}  {printable(line)}" for line in story_of_hazard(hazard))
+            yield f"{INDENT}can happen after {format_step_count(len(hazard.steps))}: {hazard.sentence}"
+            yield from (f"{INDENT}  {make_printable(line)}" for line in explain_hazard(hazard))
 
 
-def _bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
+def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
     """Say how many transitions each bound has pruned, and how to explore them."""
     if not bounds:
         return []
@@ -87,10 +87,10 @@ def _bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
         ways.append(f"use --set {' '.join(sizes)}")
     if others := [name for name, bound in bounds.items() if not bound.is_size]:
         ways.append(f"raise {', '.join(others)} in the model")
-    return [INDENT + printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
+    return [INDENT + make_printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
 
 
-def _refinement(spec: str, counts: RefinementCounts) -> str:
+def _format_refinement(spec: str, counts: RefinementCounts) -> str:
     line = f"{spec}: {counts.local_steps:,} local steps checked, {counts.refused:,} rejected"
     if counts.refused_by:
         return f"{line}: {', '.join(f'{reason} {count:,}' for reason, count in counts.refused_by.items())}"

@@ -13,28 +13,28 @@ from typing import Any
 from kubeproof.conformance.report.history import History
 
 
-def itf(history: History) -> Iterator[str]:
+def export_itf(history: History) -> Iterator[str]:
     """Yield the trace in Apalache's Informal Trace Format (ADR 015), with the states of all actors after each event."""
     states: dict[str, Any] = {}
     snapshots = []
     for index, event in enumerate(history.events):
         states |= history.state_after(event)
-        by_actor = [[actor, _itf_value(state)] for actor, state in states.items()]
+        by_actor = [[actor, _convert_to_itf(state)] for actor, state in states.items()]
         snapshots.append({"#meta": {"index": index}, "action": event.action, "actor": event.actor, "states": {"#map": by_actor}})
     meta = {"format": "ITF", "source": history.header.source, "description": f"a Run of {history.header.system}"}
     yield json.dumps({"#meta": meta, "vars": ["action", "actor", "states"], "states": snapshots})
 
 
-def _itf_value(value: Any) -> Any:
+def _convert_to_itf(value: Any) -> Any:
     """Return a JSON value with ITF's notation for integers. A null stands for an unknown value, and is omitted."""
     if isinstance(value, Mapping):
-        return {name: _itf_value(each) for name, each in value.items() if each is not None}
+        return {name: _convert_to_itf(each) for name, each in value.items() if each is not None}
     if isinstance(value, list):
-        return [_itf_value(each) for each in value if each is not None]
+        return [_convert_to_itf(each) for each in value if each is not None]
     return {"#bigint": str(value)} if type(value) is int else value
 
 
-def shiviz(history: History) -> Iterator[str]:
+def export_shiviz(history: History) -> Iterator[str]:
     """Yield a log for ShiViz: the regular expression that parses it, then each event with its actor and vector clock."""
     yield r"(?<host>\S*) (?<clock>{[^}]*}) (?<event>.*)"
     yield ""
@@ -52,4 +52,4 @@ def shiviz(history: History) -> Iterator[str]:
         yield f"{host} {json.dumps(clock)} {event.action} {json.dumps(event.message or event.args or {})}"
 
 
-FORMATS: Mapping[str, Callable[[History], Iterator[str]]] = {"itf": itf, "shiviz": shiviz}
+FORMATS: Mapping[str, Callable[[History], Iterator[str]]] = {"itf": export_itf, "shiviz": export_shiviz}

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from string import ascii_uppercase
 
-from kubeproof.conformance.report.hazards import hazards_of
+from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 NO_HAZARD = "-"
@@ -32,7 +32,7 @@ def make_rows(cells: Cells, letters: Mapping[str, str]) -> list[Sequence[str]]:
 
 def make_legend(results: Iterable[Result], letters: Mapping[str, str]) -> list[Sequence[str]]:
     """Return the letter, the id and the sentence of each hazard that is reachable."""
-    sentences = {hazard.id: hazard.sentence for result in results for hazard in hazards_of(result)}
+    sentences = {hazard.id: hazard.sentence for result in results for hazard in list_reachable_hazards(result)}
     return [(letter, id_, sentences[id_]) for id_, letter in letters.items() if id_ in sentences]
 
 
@@ -40,4 +40,4 @@ def _make_cell(result: Result, letters: Mapping[str, str]) -> str:
     """Only a complete search has all hazards, so any other cell shows its verdict."""
     if result.verdict is not Verdict.HOLDS:
         return result.verdict.value
-    return "".join(sorted(letters[hazard.id] for hazard in hazards_of(result))) or NO_HAZARD
+    return "".join(sorted(letters[hazard.id] for hazard in list_reachable_hazards(result))) or NO_HAZARD

@@ -12,22 +12,22 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Ex
 from kubeproof.conformance.run.verdict import Result
 
 
-def hazards_of(result: Result) -> list[ExploredHazard]:
+def list_reachable_hazards(result: Result) -> list[ExploredHazard]:
     """Return the hazards that are reachable."""
-    return [hazard for hazard in _listed(result) if hazard.steps is not None]
+    return [hazard for hazard in _get_all_hazards(result) if hazard.steps is not None]
 
 
-def summary_of(result: Result) -> str:
+def summarize_hazards(result: Result) -> str:
     """Return how many hazards are reachable, and which. It is empty if the result looks for none."""
-    total = len(_listed(result))
+    total = len(_get_all_hazards(result))
     if not total:
         return ""
-    names = [hazard.id for hazard in hazards_of(result)]
+    names = [hazard.id for hazard in list_reachable_hazards(result)]
     summary = f"{len(names)} of {total} hazard{'' if total == 1 else 's'} reachable"
     return f"{summary}: {', '.join(names)}" if names else summary
 
 
-def story_of_hazard(hazard: ExploredHazard) -> list[str]:
+def explain_hazard(hazard: ExploredHazard) -> list[str]:
     """Return the steps that lead to a hazard, what prevents it, and the command that replays it."""
     lines = list(hazard.steps or ())
     if hazard.prevention:
@@ -37,7 +37,7 @@ def story_of_hazard(hazard: ExploredHazard) -> list[str]:
     return lines
 
 
-def _listed(result: Result) -> Sequence[ExploredHazard]:
+def _get_all_hazards(result: Result) -> Sequence[ExploredHazard]:
     if isinstance(result.details, ExplorationDetails):
         return result.details.observable or ()
     return ()

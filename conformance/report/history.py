@@ -76,9 +76,9 @@ class History:
     def sentence(self, event: Event) -> str | None:
         """Return an event in words, if the Run has them or is that of a simulated cluster."""
         if self.header.system == "kubernetes" and self.header.options.get("simulation") == "cluster":
-            from kubeproof.conformance.systems.kubernetes.simulation.narration import sentence_of
+            from kubeproof.conformance.systems.kubernetes.simulation.narration import describe_cluster_event
 
-            return sentence_of(event)
+            return describe_cluster_event(event)
         return str((event.args or {}).get("sentence") or "") or None
 
     @property
@@ -91,18 +91,18 @@ def read_history(path: str, violation: int | None = None, *, whole: bool = False
     """Read a Run. Of a long one only the part around the line `violation` is kept, unless `whole`. Raises InvalidInput."""
     reader: RunReader[Event] = RunReader(path)
     numbered = ((number, event) for line, block in reader.blocks() for number, event in enumerate(block, line) if event)
-    return _history(reader.header, numbered, violation, whole=whole)
+    return _build_history(reader.header, numbered, violation, whole=whole)
 
 
 def read_facts(path: str, violation: int | None = None) -> History | None:
     """Read a file of `raft-facts` like a Run. Return None if it has no facts. Raises InvalidInput."""
-    from kubeproof.conformance.systems.raft.facts.events import events_in
+    from kubeproof.conformance.systems.raft.facts.events import read_fact_events
 
-    history = _history(Header(system=FACTS), events_in(path), violation, whole=False)
+    history = _build_history(Header(system=FACTS), read_fact_events(path), violation, whole=False)
     return history if history.events else None
 
 
-def _history(header: Header, numbered: Iterable[tuple[int, Event]], violation: int | None, *, whole: bool) -> History:
+def _build_history(header: Header, numbered: Iterable[tuple[int, Event]], violation: int | None, *, whole: bool) -> History:
     """Keep the first EVENTS_MAX events, or slide that window until it has passed the line `violation`."""
     history = History(header)
     events: deque[tuple[int, Event]] = deque()
@@ -118,15 +118,15 @@ def _history(header: Header, numbered: Iterable[tuple[int, Event]], violation: i
     history.first = count - len(events)
     history.lines = [number for number, _ in events]
     history.events = [event for _, event in events]
-    history.arrows = [*_arrows(history)]
-    history.phases = sorted(_phases(history), key=lambda phase: phase.begin)
+    history.arrows = [*_match_messages(history)]
+    history.phases = sorted(_find_phases(history), key=lambda phase: phase.begin)
     return history
 
 
 # ---- messages
 
 
-def _arrows(history: History) -> Iterator[Arrow]:
+def _match_messages(history: History) -> Iterator[Arrow]:
     """Connect each receipt or drop with the earliest equal message that is in flight."""
     in_flight: defaultdict[Hashable, deque[int]] = defaultdict(deque)
     for number, event in enumerate(history.events):
@@ -151,11 +151,11 @@ def _arrows(history: History) -> Iterator[Arrow]:
 # ---- phases
 
 
-def _phases(history: History) -> Iterator[Phase]:
+def _find_phases(history: History) -> Iterator[Phase]:
     """Yield each phase when it ends. The phases of one actor may overlap, as when a leader is paused."""
     open_: dict[tuple[str, str], tuple[str, int]] = {}
     for number, event in enumerate(history.events):
-        for actor, now in _now(history, event):
+        for actor, now in _list_current_phases(history, event):
             for kind in [kind for owner, kind in open_ if owner == actor]:
                 text, begin = open_[actor, kind]
                 if now.get(kind) != text:
@@ -167,7 +167,7 @@ def _phases(history: History) -> Iterator[Phase]:
         yield Phase(actor, kind, begin, len(history.events), text)
 
 
-def _now(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]:
+def _list_current_phases(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]:
     """Yield each actor whose phases an event determines, with the label of each kind of phase that it is now in."""
     if event.action in ("partition", "heal"):
         groups = " | ".join(" ".join(group) for group in (event.args or {}).get("groups", ()))
@@ -176,10 +176,10 @@ def _now(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]
         yield event.actor, {"down": ""}
     else:
         for actor, state in history.state_after(event).items():
-            yield actor, _phases_of(state)
+            yield actor, _read_phases(state)
 
 
-def _phases_of(state: Any) -> dict[str, str]:
+def _read_phases(state: Any) -> dict[str, str]:
     """Return the phases in an actor's state, which is either the fields of a Raft node or a description in words."""
     if isinstance(state, Mapping):
         kind = ROLES.get(str(state.get("role")))

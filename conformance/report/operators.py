@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
-from kubeproof.conformance.report.results import INDENT, coloured, format_release, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, format_release, format_result, format_verdict, make_printable
 from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, FailureGroup
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -21,33 +21,33 @@ ITEMS_MAX = 8
 WIDTH = 200
 
 
-def operator_lines(result: Result) -> list[str]:
+def format_operator_result(result: Result) -> list[str]:
     """Return the lines of a result. `--json` and `--report` have everything that is truncated here."""
     details = result.details
     if not isinstance(details, CampaignDetails):
-        return lines_for_people(result)
+        return format_result(result)
     groups = details.groups
     noun = "group" if len(groups) == 1 else "groups"
     failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
     figures = ", ".join(filter(None, (f"{details.tests:,} tests{failed}", format_release(result), f"{result.seconds:.0f} s")))
-    first = f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})"
+    first = f"{format_verdict(result.verdict)}  {make_printable(result.subject)}  ({figures})"
     lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
     if lines and groups:
         lines.append("")
     for group in groups:
-        lines += [*_group(group), ""]
+        lines += [*_format_group(group), ""]
     if result.verdict is not Verdict.HOLDS and details.coverage:
-        lines += labelled("covered", [details.covered])
+        lines += label_lines("covered", [details.covered])
     if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
-        lines += labelled("doubts", details.gaps)
-    lines += labelled("denied", [request.message for request in details.denied])
-    lines += labelled("accepted", [effect.message for effect in details.accepted])
-    lines += labelled("masked", details.masks)
-    lines += labelled("notes", cut(details.notes, ITEMS_MAX))
-    return [first, *(f"{INDENT}{printable(line)}".rstrip() for line in lines)]
+        lines += label_lines("doubts", details.gaps)
+    lines += label_lines("denied", [request.message for request in details.denied])
+    lines += label_lines("accepted", [effect.message for effect in details.accepted])
+    lines += label_lines("masked", details.masks)
+    lines += label_lines("notes", truncate_lines(details.notes, ITEMS_MAX))
+    return [first, *(f"{INDENT}{make_printable(line)}".rstrip() for line in lines)]
 
 
-def _group(group: FailureGroup) -> Iterator[str]:
+def _format_group(group: FailureGroup) -> Iterator[str]:
     caveat = "" if group.verdict is Verdict.VIOLATED else " (not confirmed by a replay)"
     yield f"{group.id}{caveat}: {group.effect}"
     fault = [group.fault or "none"]
@@ -55,21 +55,21 @@ def _group(group: FailureGroup) -> Iterator[str]:
         fault.append(f"{len(group.faults):,} tests have this effect: {', '.join(group.kinds)}")
     parts = {
         "fault": fault,
-        "writes": _narrow(_writes(group.timeline)),
-        "diff": _narrow(cut(group.diff, DIFF_MAX)),
-        "also": _narrow(group.also),
-        "denied": [] if group.property == NO_DENIED_REQUEST else _narrow(group.denied),
-        "log": _narrow(group.log if len(group.log) <= LOG_MAX else [*group.log[:3], "...", *group.log[-2:]]),
+        "writes": _limit_width(_format_writes(group.timeline)),
+        "diff": _limit_width(truncate_lines(group.diff, DIFF_MAX)),
+        "also": _limit_width(group.also),
+        "denied": [] if group.property == NO_DENIED_REQUEST else _limit_width(group.denied),
+        "log": _limit_width(group.log if len(group.log) <= LOG_MAX else [*group.log[:3], "...", *group.log[-2:]]),
         "file": [group.file] if group.file else [],
         "replay": [group.replay],
-        "related": [line for other in group.related or () for line in _related(other)],
+        "related": [line for other in group.related or () for line in _format_related(other)],
     }
     for label, texts in parts.items():
-        yield from (f"  {line}" for line in labelled(label, texts))
+        yield from (f"  {line}" for line in label_lines(label, texts))
 
 
-def _related(group: FailureGroup) -> list[str]:
-    return _narrow([f"{group.id}: {group.effect}", f"  {count_tests(group.faults)}, such as `{group.faults[0]}`"])
+def _format_related(group: FailureGroup) -> list[str]:
+    return _limit_width([f"{group.id}: {group.effect}", f"  {count_tests(group.faults)}, such as `{group.faults[0]}`"])
 
 
 def count_tests(names: Sequence[str]) -> str:
@@ -77,7 +77,7 @@ def count_tests(names: Sequence[str]) -> str:
     return "1 test" if len(names) == 1 else f"{len(names):,} tests"
 
 
-def _writes(timeline: Sequence[CampaignEvent]) -> list[str]:
+def _format_writes(timeline: Sequence[CampaignEvent]) -> list[str]:
     """Return what the user, the operator and the faults did, from the step of the first fault to the first violation."""
     events = [event for event in timeline if event.kind not in ("log", "stub", "cluster")]
     fault = next((number for number, event in enumerate(events) if event.kind == "fault"), None)
@@ -92,15 +92,15 @@ def _writes(timeline: Sequence[CampaignEvent]) -> list[str]:
     return texts if len(texts) <= WRITES_MAX else [*texts[: WRITES_MAX - 5], "  ...", *texts[-4:]]
 
 
-def labelled(label: str, texts: Sequence[str]) -> list[str]:
+def label_lines(label: str, texts: Sequence[str]) -> list[str]:
     """Return the texts as lines, the first with the label."""
     return [f"{'' if number else f'{label}:':<10}{text}" for number, text in enumerate(texts)]
 
 
-def cut(texts: Sequence[str], most: int) -> Sequence[str]:
+def truncate_lines(texts: Sequence[str], most: int) -> Sequence[str]:
     """Return at most so many lines, the last of which counts those that are omitted."""
     return texts if len(texts) <= most else [*texts[: most - 1], f"... and {len(texts) - most + 1} more"]
 
 
-def _narrow(texts: Sequence[str]) -> list[str]:
+def _limit_width(texts: Sequence[str]) -> list[str]:
     return [text if len(text) <= WIDTH else f"{text[:WIDTH]}..." for text in (each.replace("\t", " ") for each in texts)]

@@ -29,12 +29,12 @@ from kubeproof.conformance.report.fields import (
     get_run,
     get_violations,
 )
-from kubeproof.conformance.report.hazards import hazards_of, summary_of
+from kubeproof.conformance.report.hazards import list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
-from kubeproof.conformance.report.results import in_time_order, label_of, title_of
+from kubeproof.conformance.report.results import format_title, get_field_label, sort_evidence_by_time
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.store import format_needs
-from kubeproof.conformance.report.time_axis import legend_of, time_axis_of
+from kubeproof.conformance.report.time_axis import build_time_axis, format_legend
 from kubeproof.conformance.report.timing import format_failures
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -46,9 +46,9 @@ from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails,
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
-from kubeproof.conformance.run.properties import counted, unchecked
+from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
-from kubeproof.conformance.schedule.table import table
+from kubeproof.conformance.schedule.table import format_table
 
 FOLDER = Path(__file__).parent
 HIDDEN = {"diff", "counterexample", "replay", "run", "line", "covered", "violation", "outage_survived"}
@@ -99,7 +99,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     proofs = [result for result in results if _is_listed_proof(result)]
     others = [result for result in results if not _is_listed_proof(result)]
     others.sort(key=lambda result: ORDER.index(result.verdict))
-    page = _template().render(results=results, sections=[*map(section, others)], proofs=matrix(proofs))
+    page = _load_template().render(results=results, sections=[*map(_build_section, others)], proofs=_index_proofs(proofs))
     file.write(page.encode("utf-8", "replace"))
 
 
@@ -110,45 +110,45 @@ def _is_listed_proof(result: Result) -> bool:
 
 
 @cache
-def _template() -> Any:
+def _load_template() -> Any:
     """Return page.html, with the functions that the templates call."""
     environment = Environment(loader=FileSystemLoader(FOLDER), autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     # Templates test the type of details before they read a field: `details is CheckDetails`.
     for type_ in (BugDetails, CampaignDetails, CheckDetails, ComponentDetails, ManifestsDetails, ProofDetails, SolverDetails):
         environment.tests[type_.__name__] = lambda details, type_=type_: isinstance(details, type_)
     environment.globals |= {
-        "as_json": _as_json,
-        "bars": bars,
-        "counted": counted,
-        "counts": counts,
-        "figure": figure,
-        "hazards": hazards,
-        "in_time_order": in_time_order,
-        "incidents": incidents,
-        "label_of": label_of,
-        "legend_of": legend_of,
-        "levels": levels,
+        "as_json": _embed_json,
+        "bars": _lay_out_operations,
+        "counted": format_property_counts,
+        "counts": _count_verdicts,
+        "figure": _format_figure,
+        "hazards": _draw_hazards,
+        "in_time_order": sort_evidence_by_time,
+        "incidents": _list_incidents,
+        "label_of": get_field_label,
+        "legend_of": format_legend,
+        "levels": _scale_levels,
         "quote": quote,
-        "reachable": reachable,
-        "shown": shown,
-        "summary_of": summary_of,
+        "reachable": _name_reachable_hazards,
+        "shown": _label_verdict,
+        "summary_of": summarize_hazards,
         "tabulate_faults": tabulate_faults,
-        "text": text,
-        "time_axis": time_axis,
-        "title_of": title_of,
-        "unchecked": unchecked,
+        "text": _format_text_block,
+        "time_axis": _embed_time_axis,
+        "title_of": format_title,
+        "unchecked": list_unchecked,
     }
     return environment.get_template("page.html")
 
 
-def section(result: Result) -> Section:
+def _build_section(result: Result) -> Section:
     """Return the section of a result, with a diagram if there is a Run or a single file of Raft facts."""
     details = result.details
-    evidence = in_time_order(get_evidence(result), result)
+    evidence = sort_evidence_by_time(get_evidence(result), result)
     figures = _select_figures(details)
     if result.kind == "proof":  # a run of a specification, which has no actors
         return Section(result, {}, evidence, "", "")
-    if incidents(result):  # they have their own evidence and pictures
+    if _list_incidents(result):  # they have their own evidence and pictures
         return Section(result, figures, (), "", "")
     format_ = details.format if isinstance(details, CheckDetails) else None
     # Merged files have no common order of lines, and a pipe cannot be read again.
@@ -164,7 +164,7 @@ def section(result: Result) -> Section:
         return Section(result, figures, evidence, "", path, sequence)
     if history and get_counterexample(result):
         line = history.lines[-1]
-    data = "" if history is None else _as_json(data_of(history, line, causes))
+    data = "" if history is None else _embed_json(_build_diagram_data(history, line, causes))
     return Section(result, figures, evidence, data, path)
 
 
@@ -179,25 +179,25 @@ def _select_figures(details: Details) -> dict[str, object]:
     return {name: value for name, value in fields.items() if name not in hidden and isinstance(value, int | float | str)}
 
 
-def incidents(result: Result) -> list[ManifestViolation]:
+def _list_incidents(result: Result) -> list[ManifestViolation]:
     """Return the violations whose steps move pods between nodes."""
     return [violation for violation in get_violations(result) if isinstance(violation, ManifestViolation)]
 
 
-def hazards(result: Result) -> list[tuple[ExploredHazard, Diagram | None, str]]:
+def _draw_hazards(result: Result) -> list[tuple[ExploredHazard, Diagram | None, str]]:
     """Return each reachable hazard with its sequence diagram, or else the data of a space-time diagram at its last step."""
     found = []
-    for hazard in hazards_of(result):
+    for hazard in list_reachable_hazards(result):
         run = _read(hazard.run, None) if hazard.run else None
         sequence = draw_sequence(run) if run else None
-        data = _as_json(data_of(run, run.lines[-1])) if run and run.lines and not sequence else ""
+        data = _embed_json(_build_diagram_data(run, run.lines[-1])) if run and run.lines and not sequence else ""
         found.append((hazard, sequence, data))
     return found
 
 
-def reachable(results: Iterable[Result]) -> list[str]:
+def _name_reachable_hazards(results: Iterable[Result]) -> list[str]:
     """Return the names of the hazards that any of the results has reached."""
-    return [*dict.fromkeys(hazard.id for result in results for hazard in hazards_of(result))]
+    return [*dict.fromkeys(hazard.id for result in results for hazard in list_reachable_hazards(result))]
 
 
 def _read(path: str, line: int | None, *, has_facts: bool = False) -> History | None:
@@ -207,7 +207,7 @@ def _read(path: str, line: int | None, *, has_facts: bool = False) -> History | 
         return None
 
 
-def data_of(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
+def _build_diagram_data(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
     """Return a space-time diagram as the JSON that diagram.js reads. `causes` are the lines of the evidence."""
     actors = history.actors
     lane_of = {actor: number for number, actor in enumerate(actors)}
@@ -236,7 +236,7 @@ def data_of(history: History, violation: int | None, causes: Collection[object] 
     }
 
 
-def figure(value: object) -> str:
+def _format_figure(value: object) -> str:
     """Return a number or a word as people read it."""
     if isinstance(value, bool):
         return str(value).lower()
@@ -245,20 +245,20 @@ def figure(value: object) -> str:
     return f"{value:.3g}" if isinstance(value, float) else str(value)
 
 
-def shown(result: Result) -> tuple[str, str]:
+def _label_verdict(result: Result) -> tuple[str, str]:
     """Return a verdict in words, and the verdict whose colour it gets. A hazard is a warning, and a violated mutant a success."""
-    if result.verdict is Verdict.HOLDS and hazards_of(result):
+    if result.verdict is Verdict.HOLDS and list_reachable_hazards(result):
         return "holds with hazards", "unknown"
     is_expected = isinstance(result.details, MutantDetails) and result.details.expected is result.verdict
     return (f"{result.verdict.value} as expected", "holds") if is_expected else (result.verdict.value, result.verdict.value)
 
 
-def counts(results: Iterable[Result]) -> list[tuple[tuple[str, str], int]]:
+def _count_verdicts(results: Iterable[Result]) -> list[tuple[tuple[str, str], int]]:
     """Return how many results have each label."""
-    return sorted(Counter(map(shown, results)).items())
+    return sorted(Counter(map(_label_verdict, results)).items())
 
 
-def _as_json(value: object) -> str:
+def _embed_json(value: object) -> str:
     """Return JSON for a script element. `<` is escaped, since only that could end the element."""
     return json.dumps(value, separators=(",", ":"), default=msgspec.to_builtins).replace("<", "\\u003c")
 
@@ -274,12 +274,12 @@ class Bar(NamedTuple):
     is_wrong: bool
 
 
-def time_axis(result: Result) -> str:
+def _embed_time_axis(result: Result) -> str:
     """Return the timeline of an incident as JSON, or "" if the result has none."""
-    return "" if (data := time_axis_of(result)) is None else _as_json(data)
+    return "" if (data := build_time_axis(result)) is None else _embed_json(data)
 
 
-def bars(result: Result) -> tuple[list[str], list[Bar], int]:
+def _lay_out_operations(result: Result) -> tuple[list[str], list[Bar], int]:
     """Lay out the conflicting operations of a history. The one on the result's line is marked as wrong.
 
     Returns the processes, their operations, and the number of different times, of which only the order matters.
@@ -300,7 +300,7 @@ def bars(result: Result) -> tuple[list[str], list[Bar], int]:
     return processes, found, len(times)
 
 
-def matrix(proofs: Iterable[Result]) -> Proofs:
+def _index_proofs(proofs: Iterable[Result]) -> Proofs:
     """Index proofs and mutants. Their subjects have the form "SPEC NAME"."""
     found = {}
     for result in proofs:
@@ -309,7 +309,7 @@ def matrix(proofs: Iterable[Result]) -> Proofs:
     return Proofs([*dict.fromkeys(spec for spec, _ in found)], [*dict.fromkeys(name for _, name in found)], found)
 
 
-def text(result: Result) -> str:
+def _format_text_block(result: Result) -> str:
     """Return what the page copies from the terminal: a diff, or the table of nodes, needs or failover times."""
     match result.details:
         case TimingDetails():
@@ -317,13 +317,13 @@ def text(result: Result) -> str:
         case StoreDetails():
             return "\n".join(format_needs(result))
         case PlacementDetails():
-            return "\n".join(table(result.details))
+            return "\n".join(format_table(result.details))
         case InteractionDetails():
             return result.details.diff or ""
     return ""
 
 
-def levels(result: Result) -> list[tuple[int, float]]:
+def _scale_levels(result: Result) -> list[tuple[int, float]]:
     """Return the number of new states in each level of a search, also as a percentage of the largest level."""
     if not isinstance(result.details, ExplorationDetails) or not result.details.levels:
         return []

@@ -2,7 +2,7 @@
 
 The first line has the verdict, the input and the counts among the details, such as `VIOLATED  raft.log  (10 events, ...)`.
 Indented below are the violated property, its evidence, and the command that reproduces it. The library puts the same text into
-its outcomes. Text from the input is escaped with `printable`, since a log may contain terminal sequences.
+its outcomes. Text from the input is escaped with `make_printable`, since a log may contain terminal sequences.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Re
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.properties import counted
+from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict
 
-Lines = Callable[[Result], list[str]]
+ResultFormatter = Callable[[Result], list[str]]
 """Formats a result for people."""
 
 
@@ -55,24 +55,29 @@ SHOWN_MAX = 5
 """At most this many hazards are printed, and this many properties for an audit rule."""
 
 
-def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
+def format_result(result: Result, *, all_violations: bool = False) -> list[str]:
     """Return the verdict's line and the explanation. By default, only the first violation of each property is included."""
     details = result.details
     fields = structs.asdict(details)
-    amounts = (_amount(name, value) for name, value in fields.items() if type(value) is int and name not in _NO_FIGURES)
-    figures = ", ".join(filter(None, (*amounts, counted(result), format_release(result), f"{result.seconds:.2f} s")))
+    amounts = (_format_amount(name, value) for name, value in fields.items() if type(value) is int and name not in _NO_FIGURES)
+    figures = ", ".join(
+        filter(None, (*amounts, format_property_counts(result), format_release(result), f"{result.seconds:.2f} s"))
+    )
     lines = [*_format_main_violation(result), *_format_other_violations(result, all_violations=all_violations)]
     command = get_replay_command(result)
     if isinstance(details, SimulationDetails) and details.run:
         command = f"kubeproof replay {shlex.quote(details.run)}"
     if command and result.verdict is Verdict.VIOLATED:
-        lines.append(f"replay: {printable(command)}")
+        lines.append(f"replay: {make_printable(command)}")
     if isinstance(details, InteractionDetails) and details.diff:
-        lines += map(printable, details.diff.splitlines())
+        lines += map(make_printable, details.diff.splitlines())
     if isinstance(details, CheckDetails) and (skipped := details.skipped_files):
         more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
-        lines.append(f"skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
-    return [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})", *(INDENT + line for line in lines)]
+        lines.append(f"skipped, not recognised: {make_printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
+    return [
+        f"{format_verdict(result.verdict)}  {make_printable(result.subject)}  ({figures})",
+        *(INDENT + line for line in lines),
+    ]
 
 
 def format_release(result: Result) -> str:
@@ -85,16 +90,16 @@ def _format_main_violation(result: Result) -> Iterator[str]:
     """Yield the message of a result, and the guard, the evidence and the advice of its first violation."""
     rejection = result.details if isinstance(result.details, RejectionDetails) else RejectionDetails()
     if result.property or result.message:
-        yield ": ".join(printable(text) for text in (result.property, result.message) if text)
+        yield ": ".join(make_printable(text) for text in (result.property, result.message) if text)
     if rejection.guard:
-        yield _rejected_by(rejection.guard)
+        yield _format_guard(rejection.guard)
     line = get_line(result)
-    for item in in_time_order(get_evidence(result), result):
+    for item in sort_evidence_by_time(get_evidence(result), result):
         # The message already describes the violating line, except by the paper's rules, where that has a sentence of its own.
         if line is None or item.line != line or rejection.rules == "raft":
-            yield f"{_place(item, result)}{printable(item.what)}"
+            yield f"{_format_place(item, result)}{make_printable(item.what)}"
         elif rejection.event is not UNSET:  # The message names this event, but not its line.
-            yield f"{_place(item, result)}event {rejection.event}"
+            yield f"{_format_place(item, result)}event {rejection.event}"
     violations = get_violations(result)
     if violations and violations[0].advice:
         yield violations[0].advice
@@ -111,17 +116,17 @@ def _format_other_violations(result: Result, *, all_violations: bool) -> Iterato
         others = [violation for violation in reversed(first_by_property.values()) if violation is not main]
     advised = {main.advice}
     for other in others:
-        yield f"{other.property}: {printable(other.message)}"
+        yield f"{other.property}: {make_printable(other.message)}"
         if other.guard:
-            yield _rejected_by(other.guard)
-        for item in in_time_order(other.evidence, result):
-            yield f"{_place(item, result)}{printable(item.what)}"
+            yield _format_guard(other.guard)
+        for item in sort_evidence_by_time(other.evidence, result):
+            yield f"{_format_place(item, result)}{make_printable(item.what)}"
         if other.advice and other.advice not in advised:
             advised.add(other.advice)
             yield other.advice
 
 
-def in_time_order(evidence: Sequence[Evidence], result: Result) -> Sequence[Evidence]:
+def sort_evidence_by_time(evidence: Sequence[Evidence], result: Result) -> Sequence[Evidence]:
     """Sort evidence if the incident has the times of all its lines. JSON starts with the line that completes the violation."""
     incident = get_incident(result)
     if incident is None:
@@ -134,55 +139,55 @@ def in_time_order(evidence: Sequence[Evidence], result: Result) -> Sequence[Evid
     return evidence
 
 
-def label_of(field: str) -> str:
+def get_field_label(field: str) -> str:
     """Return what people call a field of a result's details. The field keeps its name in JSON."""
     return _LABELS.get(field, field.replace("_", " "))
 
 
-def _amount(field: str, count: int) -> str:
-    label = label_of(field)
+def _format_amount(field: str, count: int) -> str:
+    label = get_field_label(field)
     return f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
 
 
-def _rejected_by(guard: FailedGuard) -> str:
+def _format_guard(guard: FailedGuard) -> str:
     return f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
 
 
-def _place(item: Evidence, result: Result) -> str:
+def _format_place(item: Evidence, result: Result) -> str:
     if item.line is None:
         return ""
-    return f"line {item.line}: " if item.file == result.subject else f"{printable(str(item.file))}:{item.line}: "
+    return f"line {item.line}: " if item.file == result.subject else f"{make_printable(str(item.file))}:{item.line}: "
 
 
-def event_of(result: Result) -> str:
+def get_manifests_event(result: Result) -> str:
     """Return the event of a result about manifests, such as `drain`. It is empty for all other results."""
     return result.details.event if isinstance(result.details, ManifestsDetails) else ""
 
 
-def title_of(result: Result) -> str:
+def format_title(result: Result) -> str:
     """Return a title that distinguishes a result from the others of its command."""
-    return ": ".join(filter(None, (result.subject, event_of(result))))
+    return ": ".join(filter(None, (result.subject, get_manifests_event(result))))
 
 
-def coloured(verdict: Verdict) -> str:
+def format_verdict(verdict: Verdict) -> str:
     """Return a verdict, eight characters wide, and in colour on a terminal."""
     is_coloured = sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
     return COLOURED[verdict] if is_coloured else click.unstyle(COLOURED[verdict])
 
 
-def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
+def format_check_result(result: Result, *, all_violations: bool = False) -> list[str]:
     """Return the lines of a result, with what was assumed and the unchecked properties. `--json` has the reason for each."""
-    lines = lines_for_people(result, all_violations=all_violations)
+    lines = format_result(result, all_violations=all_violations)
     details = result.details
     if details.not_judged:
-        lines.append(f"{INDENT}not checked: {printable(_name_some([*details.not_judged], UNCHECKED_MAX))}")
+        lines.append(f"{INDENT}not checked: {make_printable(_name_some([*details.not_judged], UNCHECKED_MAX))}")
     if not isinstance(details, CheckDetails):
         return lines
     if isinstance(lag_s := details.cache_lag_s, int | float):
         lines.append(f"{INDENT}assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)")
     for hazard in (details.former_leaders or [])[:SHOWN_MAX]:
         [write] = hazard.evidence
-        lines.append(printable(f"{INDENT}hazard: {write.file}:{write.line}: {hazard.property}: {hazard.message}"))
+        lines.append(make_printable(f"{INDENT}hazard: {write.file}:{write.line}: {hazard.property}: {hazard.message}"))
     for rule, names in (details.audit_rules or {}).items():
         lines.append(f"{INDENT}audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
     return lines
@@ -192,6 +197,6 @@ def _name_some(names: Sequence[str], most: int) -> str:
     return ", ".join(names[:most]) + (f" and {len(names) - most} more (--json)" if len(names) > most else "")
 
 
-def printable(text: str) -> str:
+def make_printable(text: str) -> str:
     """Escape control characters, as input may contain terminal sequences."""
     return "".join(c if c.isprintable() else f"\\x{ord(c):02x}" for c in text)

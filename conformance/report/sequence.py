@@ -133,15 +133,15 @@ class _Drawing:
         self._add(new, "write", "acquires the expired Lease")
 
     def _add_request(self, request: Fields) -> None:
-        clause = _word_request(request)
+        clause = _describe_request(request)
         if clause is None:
             return
         if after := request.get("object"):
             before = self._objects.get(_identify(after))
             if clause.verb != "evict" and (before or request["method"] == "POST"):
-                clause = sentences.of_change(before, after)
+                clause = sentences.describe_object_change(before, after)
             if (phase := after.get("status", {}).get("phase")) in ("Succeeded", "Failed") and request["controller"] == "kubelet":
-                clause = sentences.Clause("mark", sentences.name_of(after), phase.lower())
+                clause = sentences.Clause("mark", sentences.format_kind_and_name(after), phase.lower())
             self._objects[_identify(after)] = after
         elif request.get("changed") and request["method"] in ("PUT", "PATCH"):
             # An update that has changed something but left no object has completed a deletion.
@@ -158,7 +158,7 @@ class _Drawing:
         """Add the requests that became delayed in this step, and the caches that became stale."""
         known = [(each["method"], each["path"]) for each in self._previous.get("in_flight", ())]
         for request in fields.get("in_flight", ()):
-            if (request["method"], request["path"]) not in known and (clause := _word_request(request)):
+            if (request["method"], request["path"]) not in known and (clause := _describe_request(request)):
                 self._add(request["sender"], "delayed", f"{_label(clause)}: delayed")
         stale = {collection for _, collection in _list_stale(self._previous)}
         for holder, collection in _list_stale(fields):
@@ -178,13 +178,13 @@ def _identify(value: Object) -> str:
     return f"{value['kind']} {value['metadata']['name']}"
 
 
-def _word_request(request: Fields) -> sentences.Clause | None:
+def _describe_request(request: Fields) -> sentences.Clause | None:
     """Return a write in words, and None for a read."""
     body = json.dumps(request.get("body")).encode()
-    return sentences.of_request(Request(request["method"], request["path"].partition("?")[0], body=body))
+    return sentences.describe_write_request(Request(request["method"], request["path"].partition("?")[0], body=body))
 
 
 def _label(clause: sentences.Clause) -> str:
     if len(clause.detail) > DETAIL_MAX:
         clause = clause._replace(detail="")
-    return sentences.sentence("", [clause]).strip()
+    return sentences.compose_sentence("", [clause]).strip()

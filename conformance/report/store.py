@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.report.results import INDENT, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, format_result, make_printable
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
-def store_lines(result: Result) -> list[str]:
+def format_store_result(result: Result) -> list[str]:
     """Return the result for people."""
-    return [*format_needs(result), *lines_for_people(result)]
+    return [*format_needs(result), *format_result(result)]
 
 
 def format_needs(result: Result) -> list[str]:
@@ -32,7 +32,7 @@ def format_needs(result: Result) -> list[str]:
         lines += ["", f"{'verdict':8}  {'differs from etcd':{width}}  why it does not matter"]
         for row in differences:
             lines += _format_row(row, width)
-    return [*map(printable, lines), ""]
+    return [*map(make_printable, lines), ""]
 
 
 def _format_row(row: StoreNeed, width: int) -> Iterator[str]:

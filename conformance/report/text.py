@@ -14,7 +14,7 @@ import msgspec
 from kubeproof.conformance.report.history import History
 
 
-def lines_of(history: History) -> Iterator[str]:
+def format_trace(history: History) -> Iterator[str]:
     """Yield the header, and for each event its line number, time, actor, action, arguments and changes."""
     yield f"{history.header.system}: {history.header.source}"
     if history.first:
@@ -26,9 +26,9 @@ def lines_of(history: History) -> Iterator[str]:
         if sentence := history.sentence(event):
             yield f"{line:>6}  {f'{time:>9}  ' if time else ''}{event.action:<10}  {sentence}"
             continue
-        parts = [_compact(part) for part in (event.args, event.message) if part]
+        parts = [_format_value(part) for part in (event.args, event.message) if part]
         for actor, state in history.state_after(event).items():
-            change = _change(last_states.get(actor), state)
+            change = _describe_change(last_states.get(actor), state)
             last_states[actor] = state
             if change:
                 parts.append(f"{'' if actor == event.actor else f'{actor}: '}-> {change}")
@@ -37,13 +37,13 @@ def lines_of(history: History) -> Iterator[str]:
         yield f"(the Run continues after line {history.lines[-1]}: --line N shows the part before line N)"
 
 
-def _change(before: Any, state: Any) -> str:
+def _describe_change(before: Any, state: Any) -> str:
     """Return the fields that have changed. A state that is described in words is returned whole if it differs."""
     if not isinstance(state, Mapping):
         return "" if state == before else str(state)
     old = before if isinstance(before, Mapping) else {}
-    return ", ".join(f"{name} {_compact(value)}" for name, value in state.items() if old.get(name) != value)
+    return ", ".join(f"{name} {_format_value(value)}" for name, value in state.items() if old.get(name) != value)
 
 
-def _compact(value: Any) -> str:
+def _format_value(value: Any) -> str:
     return value if isinstance(value, str) and value else msgspec.json.encode(value).decode()

@@ -18,7 +18,7 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.report.fields import get_incident, get_violations
-from kubeproof.conformance.report.results import check_lines, printable
+from kubeproof.conformance.report.results import format_check_result, make_printable
 from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
 from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.ndjson import read_blocks
@@ -43,23 +43,23 @@ _TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"s
 """The time of an audit event, of a client's request, of a watch event, and of an entry of Google. Exports escape the quotes."""
 
 
-def incident_lines(result: Result, *, all_violations: bool = False) -> list[str]:
+def format_incident_report(result: Result, *, all_violations: bool = False) -> list[str]:
     """Return the lines of a result, and below them the main events of the incident with their times."""
-    incident = _incident(result)
-    lines = check_lines(result, all_violations=all_violations)
+    incident = _complete_incident(result)
+    lines = format_check_result(result, all_violations=all_violations)
     if incident is None or not incident.sentences:
         return lines
     times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]
     form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
-    story = [f"{time:{form}} {printable(mark.what)}" for time, mark in zip(times, incident.sentences, strict=True)]
+    story = [f"{time:{form}} {make_printable(mark.what)}" for time, mark in zip(times, incident.sentences, strict=True)]
     if incident.omitted:
         story.append(f"{incident.omitted:,} more are on the page")
     return [*lines, "", *story, ""]
 
 
-def time_axis_of(result: Result) -> Mapping[str, Any] | None:
+def build_time_axis(result: Result) -> Mapping[str, Any] | None:
     """Return the incident as JSON for time_axis.js, with the `texts` of its log lines by file and line."""
-    incident = _incident(result)
+    incident = _complete_incident(result)
     if incident is None:
         return None
     wanted: dict[str, set[int]] = defaultdict(set)
@@ -68,12 +68,12 @@ def time_axis_of(result: Result) -> Mapping[str, Any] | None:
             wanted[item.file].add(item.line)
     if not wanted:
         return None
-    return {**msgspec.to_builtins(incident), "texts": {path: _texts(path, lines) for path, lines in wanted.items()}}
+    return {**msgspec.to_builtins(incident), "texts": {path: _read_texts(path, lines) for path, lines in wanted.items()}}
 
 
-def legend_of(result: Result) -> str:
+def format_legend(result: Result) -> str:
     """Explain the kinds of bands and marks that the time axis has."""
-    incident = _incident(result)
+    incident = _complete_incident(result)
     if incident is None:
         return ""
     drawn = {("bands", band.kind) for lane in incident.lanes for band in lane.bands}
@@ -81,14 +81,14 @@ def legend_of(result: Result) -> str:
     return " ".join(text for kind, text in _LEGEND.items() if kind in drawn)
 
 
-def _incident(result: Result) -> Incident | None:
+def _complete_incident(result: Result) -> Incident | None:
     """Return the incident, with a mark for each violation that it lacks, and a sentence for the first of each property."""
     incident = get_incident(result)
     if incident is None:
         return None
     lanes = {lane.name: lane for lane in incident.lanes}
     marked = {(mark.file, mark.line) for lane in lanes.values() for mark in lane.marks if mark.kind in _RED}
-    marks = [*_marks(get_violations(result), marked)]
+    marks = [*_mark_violations(get_violations(result), marked)]
     if not marks:
         return incident
     lane = lanes.get(VIOLATIONS, TimelineLane(VIOLATIONS, [], []))
@@ -98,7 +98,7 @@ def _incident(result: Result) -> Incident | None:
     return Incident([*lanes.values()], sentences, incident.omitted)
 
 
-def _marks(violations: Sequence[PropertyViolation], marked: set[tuple[str, int]]) -> Iterator[tuple[str, TimelineMark]]:
+def _mark_violations(violations: Sequence[PropertyViolation], marked: set[tuple[str, int]]) -> Iterator[tuple[str, TimelineMark]]:
     """Yield the property and a mark for each violation that is not `marked` yet.
 
     The checker orders writes by resourceVersion and keeps few times, so these are read from the logs again.
@@ -110,13 +110,13 @@ def _marks(violations: Sequence[PropertyViolation], marked: set[tuple[str, int]]
                 wanted[evidence.file].setdefault(evidence.line, violation)
     for path, by_line in wanted.items():
         for line, text in sorted(_read(path, set(by_line))):
-            if (time := _time_in(text)) is not None:
+            if (time := _parse_time(text)) is not None:
                 name = by_line[line].property
                 message = by_line[line].message.removeprefix(f"line {line}: ")
                 yield name, TimelineMark(time, f"{name}: {message}", path, line, "wrong")
 
 
-def _time_in(text: bytes) -> float | None:
+def _parse_time(text: bytes) -> float | None:
     """Return the time of a log line, or None if it has no time or several records."""
     times: list[bytes] = next(filter(None, (pattern.findall(text) for pattern in _TIMES)), [])
     with suppress(ValueError, OverflowError):
@@ -125,7 +125,7 @@ def _time_in(text: bytes) -> float | None:
     return None
 
 
-def _texts(path: str, wanted: set[int]) -> dict[int, str]:
+def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:
     return {number: text[:LONGEST_TEXT].decode(errors="replace").strip() for number, text in _read(path, wanted)}
 
 
@@ -133,10 +133,10 @@ def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:
     """Yield the wanted lines of a file. Standard input and pipes cannot be read again, nor can a line that is a whole export."""
     if path != "-" and os.path.isfile(path):
         with suppress(InvalidInput):
-            yield from _lines(read_blocks(path), wanted)
+            yield from _select_lines(read_blocks(path), wanted)
 
 
-def _lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
+def _select_lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
     """Yield the wanted lines with their numbers. A line that opens an indented JSON object comes with the rest of it."""
     first = 1
     last = max(wanted)

@@ -6,14 +6,14 @@ afterwards, and whether two can be active at the same time. systems/election/fai
 
 from __future__ import annotations
 
-from kubeproof.conformance.report.results import INDENT, lines_for_people
+from kubeproof.conformance.report.results import INDENT, format_result
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.verdict import Result
 
 
 def format_timing(result: Result) -> list[str]:
     """Return the result for people."""
-    return [*lines_for_people(result), *[INDENT + line for line in format_failures(result)]]
+    return [*format_result(result), *[INDENT + line for line in format_failures(result)]]
 
 
 def format_failures(result: Result) -> list[str]:

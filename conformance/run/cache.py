@@ -15,7 +15,7 @@ NOWHERE = Path(os.devnull)
 """Stands for the cache of a user without a home directory: nothing exists below it, and nothing can be written there."""
 
 
-def cache_folder(*names: str) -> Path:
+def locate_cache_folder(*names: str) -> Path:
     """Return a folder in kubeproof's cache: on Linux below ~/.cache/kubeproof, or below XDG_CACHE_HOME if that is set.
 
     It need not exist, and may not be writable.

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def without_collector() -> Iterator[None]:
+def pause_collector() -> Iterator[None]:
     """Disable the collector. Only for work that makes no cycles: each collection would look at all its data again."""
     was_enabled = gc.isenabled()
     gc.disable()
@@ -24,7 +24,7 @@ def without_collector() -> Iterator[None]:
 
 
 @contextmanager
-def collecting_seldom() -> Iterator[None]:
+def throttle_collector() -> Iterator[None]:
     """Let many more objects be made between two collections. For work that makes few cycles, and keeps much data."""
     thresholds = gc.get_threshold()
     gc.set_threshold(50_000, 20, 20)

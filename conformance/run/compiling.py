@@ -20,7 +20,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.cache import locate_cache_folder
 
 FOLDERS_MAX = 16
 """The maximum number of folders in one place, two megabytes each. The most recently used ones are kept."""
@@ -93,7 +93,7 @@ class Compiler:
         keep between jobs, while each job installs anew.
         """
         chosen = [Path(named, "kubeproof")] if (named := os.environ.get("NUMBA_CACHE_DIR")) else []
-        places = [self.sources / "__pycache__" / "compiled", cache_folder("compiled")]
+        places = [self.sources / "__pycache__" / "compiled", locate_cache_folder("compiled")]
         return [*chosen, *(places if IS_CHECKOUT else reversed(places))]
 
     def announce(self, module: str) -> None:
@@ -103,7 +103,9 @@ class Compiler:
         self._is_announced = True
         how_often = "once for this version"
         if self.folder is None:
-            how_often = f"in every run, as {cache_folder('compiled')} cannot be written; XDG_CACHE_HOME may name another folder"
+            how_often = (
+                f"in every run, as {locate_cache_folder('compiled')} cannot be written; XDG_CACHE_HOME may name another folder"
+            )
         print(f"kubeproof: compiling {self._work}, {how_often}", file=sys.stderr, flush=True)
 
 

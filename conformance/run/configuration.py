@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 import msgspec
 from msgspec import inspect
 
-from kubeproof.conformance.run.names import unknown_key, unknown_value
+from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 
 Decoded = TypeVar("Decoded")
@@ -92,9 +92,9 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     """Check the range of a value that has the right type, or the values inside it."""
     match type_:
         case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
-            raise reject_key(keys, unknown_value(value, names))
+            raise reject_key(keys, explain_unknown_value(value, names))
         case inspect.LiteralType() if value not in type_.values:
-            raise reject_key(keys, unknown_value(value, map(str, type_.values)))
+            raise reject_key(keys, explain_unknown_value(value, map(str, type_.values)))
         case inspect.IntType(ge=int(least)) if value < least:
             raise reject_key(keys, f"expected at least {least}, got {value}")
         case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
@@ -116,7 +116,7 @@ def _normalize_table(table: Mapping[str, Any], type_: inspect.StructType, keys: 
     normalized = {}
     for key, value in table.items():
         if key not in fields:
-            raise reject_key((*keys, str(key)), unknown_key(str(key), fields))
+            raise reject_key((*keys, str(key)), explain_unknown_key(str(key), fields))
         normalized[key] = _normalize(value, fields[key].type, (*keys, key))
     for key, field in fields.items():
         if field.required and key not in table:

@@ -14,7 +14,7 @@ EXTRAS = {
 }
 
 
-def how_to_get(extra: str) -> str:
+def format_install_command(extra: str) -> str:
     """Return the command that installs an extra.
 
     It names the packages, and not `kubeproof[extra]`, because a package index may have another project of that name.

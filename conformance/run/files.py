@@ -23,26 +23,26 @@ OPEN_FILES = Path("/proc/self/fd")
 
 
 @contextmanager
-def replacing(path: str, option: str = "--out") -> Iterator[BinaryIO]:
+def write_atomically(path: str, option: str = "--out") -> Iterator[BinaryIO]:
     """Open a file that replaces `path` when the block ends, and is discarded if the block raises an exception.
 
     Missing folders are created. Pipes and devices such as /dev/stdout are written directly. Raises InvalidInput, which names
     the option, if `path` is not writable.
     """
-    with _reported(path, option):
+    with _report_errors(path, option):
         target = Path(path).resolve()  # a symbolic link stays one
         is_device = Path(path).exists() and not Path(path).is_file()
-        file, temporary = _device(path) if is_device else _new_file(target)
+        file, temporary = _open_device(path) if is_device else _open_temporary(target)
     try:
         with file:
             yield file
             if temporary is None and not is_device:
                 file.flush()
-                with _reported(path, option):
-                    temporary = _named(file, target)
+                with _report_errors(path, option):
+                    temporary = _link_unnamed(file, target)
         if temporary is not None:
-            with _reported(path, option):
-                _put(temporary, target)
+            with _report_errors(path, option):
+                _move_into_place(temporary, target)
     finally:
         if temporary is not None:
             temporary.unlink(missing_ok=True)
@@ -58,18 +58,18 @@ def read_small(path: str | Path, bytes_max: int) -> bytes:
 
 
 @contextmanager
-def _reported(path: str, option: str) -> Iterator[None]:
+def _report_errors(path: str, option: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:
         raise InvalidInput(option, None, f"cannot write {path}: {error.strerror or error}") from error
 
 
-def _device(path: str) -> tuple[BinaryIO, None]:
+def _open_device(path: str) -> tuple[BinaryIO, None]:
     return open(path, "wb"), None
 
 
-def _new_file(target: Path) -> tuple[BinaryIO, Path | None]:
+def _open_temporary(target: Path) -> tuple[BinaryIO, Path | None]:
     """Return a file for the new content, and its path, which is None for an unnamed file.
 
     A named file is in the target's folder. It is elsewhere if only the target is writable, as when that is mounted into a
@@ -92,20 +92,20 @@ def _new_file(target: Path) -> tuple[BinaryIO, Path | None]:
     return open(number, "wb"), Path(name)
 
 
-def _named(file: BinaryIO, target: Path) -> Path:
+def _link_unnamed(file: BinaryIO, target: Path) -> Path:
     """Give an unnamed file a temporary name in the target's folder."""
     name = f".{target.name}.{token_hex(4)}"
     folder = os.open(target.parent, os.O_RDONLY)
     try:
         os.link(OPEN_FILES / str(file.fileno()), name, dst_dir_fd=folder)  # without a descriptor, Python links the link itself
     except OSError:  # some file systems and sandboxes have files without names, but give them none
-        return _copied(file, target)
+        return _copy_unnamed(file, target)
     finally:
         os.close(folder)
     return target.parent / name
 
 
-def _copied(file: BinaryIO, target: Path) -> Path:
+def _copy_unnamed(file: BinaryIO, target: Path) -> Path:
     """Copy a file to a new one beside the target."""
     number, name = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}.")
     try:
@@ -118,16 +118,16 @@ def _copied(file: BinaryIO, target: Path) -> Path:
     return Path(name)
 
 
-def _put(new: Path, target: Path) -> None:
+def _move_into_place(new: Path, target: Path) -> None:
     """Replace the target and keep its permissions. If it cannot be renamed over, as a mount point, overwrite it."""
-    new.chmod(stat.S_IMODE(target.stat().st_mode) if target.exists() else 0o666 & ~_umask())
+    new.chmod(stat.S_IMODE(target.stat().st_mode) if target.exists() else 0o666 & ~_read_umask())
     try:
         new.replace(target)
     except OSError:
         shutil.copyfile(new, target)
 
 
-def _umask() -> int:
+def _read_umask() -> int:
     """Return the mask of permissions, which can only be read by setting it."""
     mask = os.umask(0)
     os.umask(mask)

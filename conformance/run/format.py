@@ -4,7 +4,7 @@ To support a format of trace or log, a system defines a record that says how to 
 catalogue.py. So check/ needs to know no system. There are three kinds of record:
 
 - Format streams: a Reader yields events, and a Checker takes them one by one, raising Rejected at a violation.
-- WholeFormat is for checks that need the entire file, such as linearizability. Its function returns a `Judged`.
+- WholeFormat is for checks that need the entire file, such as linearizability. Its function returns a `TraceVerdicts`.
 - FolderFormat is the same for a folder.
 """
 
@@ -57,7 +57,7 @@ class OfRelease(Protocol):
 
 
 @runtime_checkable
-class Selective(Protocol):
+class PartialChecker(Protocol):
     """A checker that may leave properties unchecked, because they need certain events."""
 
     def not_judged(self) -> Mapping[str, str]:
@@ -71,7 +71,7 @@ class Recording(NamedTuple):
     blocks: Iterator[bytes]
 
 
-class Opened(NamedTuple):
+class OpenedTrace(NamedTuple):
     """A trace, or several merged ones, ready for a streaming check.
 
     `place` maps a line number of the reader to a file and its line. `remark` is added to the message, whatever the verdict is.
@@ -89,13 +89,13 @@ class Format(NamedTuple):
     name: str
     recognises: Callable[[bytes], bool]
     """Whether a line has this format. The first recognised line of a file decides."""
-    open: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | Judged]
+    open: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | TraceVerdicts]
     """Opens a file, or checks it right away. All formats are loaded for every file, so this imports the checker itself."""
     begins: str
     """Describes a recognised line, for error messages."""
     system: str | None = None
     """Distinguishes the formats named `run`, of which each system has one."""
-    merge: Callable[[Sequence[Recording], Limits], Opened | Judged] | None = None
+    merge: Callable[[Sequence[Recording], Limits], OpenedTrace | TraceVerdicts] | None = None
     """Opens the traces of several servers as one."""
     remark: Callable[[bytes], str] = lambda _: ""
     """Returns what users should know about a trace with this first line."""
@@ -122,7 +122,7 @@ class Violation(NamedTuple):
     advice: str = ""
 
 
-class Judged(NamedTuple):
+class TraceVerdicts(NamedTuple):
     """The outcome of checking a trace as a whole: a verdict for each property, and the violations, the main one first.
 
     `not_judged` has the other properties, each with what the trace lacks. `remark` is what users should know, such as the limit
@@ -146,13 +146,13 @@ class WholeFormat(NamedTuple):
     name: str
     recognises: Callable[[bytes], bool]
     """Whether a line has this format. It gets the line as it is in the file, with any prefix of a logger."""
-    judge: Callable[[str, Iterator[bytes], Limits], Judged]
+    judge: Callable[[str, Iterator[bytes], Limits], TraceVerdicts]
     """Checks a file."""
     begins: str
     """Describes a recognised line, for error messages."""
     with_model: Callable[[Any], WholeFormat] | None = None
     """Returns this format with another sequential model of the recorded object, for `--model`."""
-    merge: Callable[[Sequence[Recording], Limits], Judged] | None = None
+    merge: Callable[[Sequence[Recording], Limits], TraceVerdicts] | None = None
     """Checks several files as one."""
     recognises_start: Callable[[bytes], bool] = lambda _: False
     """Whether the first bytes of a file have this format. Its blocks may then end within a line."""
@@ -167,7 +167,7 @@ class FolderFormat(NamedTuple):
 
     name: str
     recognises: Callable[[Path, Limits], bool]
-    judge: Callable[[Path, Limits], Judged]
+    judge: Callable[[Path, Limits], TraceVerdicts]
     contains: str
     takes_invariants: bool = False
     with_model: Callable[[Any], FolderFormat] | None = None

@@ -22,10 +22,10 @@ def available_processors(root: Path = Path("/")) -> int:
     A part of a processor counts as one. `root` is where /proc and /sys are.
     """
     processors = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return max(1, min([processors, *map(ceil, _cpu_quotas(root))]))
+    return max(1, min([processors, *map(ceil, _read_cpu_quotas(root))]))
 
 
-def _cpu_quotas(root: Path) -> Iterator[float]:
+def _read_cpu_quotas(root: Path) -> Iterator[float]:
     """Yield the quotas of this process's control groups and their ancestors, in processors (kernel: cgroup-v2, sched-bwc)."""
     try:
         lines = (root / "proc/self/cgroup").read_text().splitlines()
@@ -39,10 +39,10 @@ def _cpu_quotas(root: Path) -> Iterator[float]:
         inner = mount / group.lstrip("/")
         for folder in (inner, *inner.parents):
             if folder.is_relative_to(mount):
-                yield from _quota(folder, is_v2=not controllers)
+                yield from _read_quota(folder, is_v2=not controllers)
 
 
-def _quota(folder: Path, *, is_v2: bool) -> Iterator[float]:
+def _read_quota(folder: Path, *, is_v2: bool) -> Iterator[float]:
     try:
         if is_v2:
             quota, period = (folder / "cpu.max").read_text().split()

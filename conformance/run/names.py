@@ -26,31 +26,31 @@ def require_known(where: str, names: Iterable[str], known: Collection[str]) -> N
     """Raise UnknownName for the first unknown name."""
     for name in names:
         if name not in known:
-            error = UnknownName(where, None, unknown_value(name, known))
+            error = UnknownName(where, None, explain_unknown_value(name, known))
             error.name = name
             error.known = [*known]
             raise error
 
 
-def unknown_key(key: str, known: Iterable[str]) -> str:
+def explain_unknown_key(key: str, known: Iterable[str]) -> str:
     """Return the message for an unknown key. The caller names the key itself."""
     known = list(known)
-    return f"{_expected(key, known)}{similar(key, known)}"
+    return f"{_describe_expected(key, known)}{suggest_similar(key, known)}"
 
 
-def unknown_value(value: str, known: Iterable[str]) -> str:
+def explain_unknown_value(value: str, known: Iterable[str]) -> str:
     """Return the message for a value that is not among the known names."""
     known = list(known)
-    return f"{_expected(value, known)}, got {value!r}{similar(value, known)}"
+    return f"{_describe_expected(value, known)}, got {value!r}{suggest_similar(value, known)}"
 
 
-def similar(name: str, known: Iterable[str]) -> str:
+def suggest_similar(name: str, known: Iterable[str]) -> str:
     """Return ", did you mean ...?" with the closest known names, or "" if none is close."""
     close = get_close_matches(name, known, n=3)
     return f", did you mean {' or '.join(close)}?" if close else ""
 
 
-def _expected(name: str, known: Collection[str]) -> str:
-    if len(known) > LISTED and similar(name, known):
+def _describe_expected(name: str, known: Collection[str]) -> str:
+    if len(known) > LISTED and suggest_similar(name, known):
         return f"expected one of {len(known)} names"
     return f"expected {'one of ' if len(known) > 1 else ''}{', '.join(known) or 'none'}"

@@ -25,7 +25,7 @@ import msgspec
 from msgspec import inspect
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.packed import Damaged, unpacked
+from kubeproof.conformance.run.packed import Damaged, decompress_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 BLOCK_BYTES = 1 << 18
@@ -34,7 +34,7 @@ MAX_LINE_BYTES = 1 << 23
 MAX_TEXT_BYTES = 1 << 30
 # The time after which a named pipe without a writer counts as empty, and the interval of checking the limits while waiting.
 WRITER_PATIENCE_S = 5.0
-_GLANCE_MS = 100
+_POLL_MS = 100
 # How JSON Lines, and the JSON and YAML of kubectl begin.
 _BEGINNINGS = ('{"', "{\n", "{\r", "ap")
 # The first bytes of text in encodings other than UTF-8.
@@ -62,7 +62,7 @@ def read_blocks(path: str, limits: Limits | None = None) -> Iterator[bytes]:
     damaged, and LimitReached, even while it waits for data from a pipe.
     """
     limits = limits or Limits()
-    yield from whole_lines(text_blocks(path, limits), path, limits)
+    yield from align_to_lines(read_chunks(path, limits), path, limits)
 
 
 def read_text(path: str, limits: Limits | None = None) -> bytes:
@@ -71,18 +71,18 @@ def read_text(path: str, limits: Limits | None = None) -> bytes:
     if path != "-" and os.path.isfile(path) and os.path.getsize(path) > MAX_TEXT_BYTES:
         raise too_large
     text = bytearray()
-    for block in text_blocks(path, limits or Limits()):
+    for block in read_chunks(path, limits or Limits()):
         text += block
         if len(text) > MAX_TEXT_BYTES:
             raise too_large
     return bytes(text)
 
 
-def text_blocks(path: str, limits: Limits) -> Iterator[bytes]:
+def read_chunks(path: str, limits: Limits) -> Iterator[bytes]:
     """Yield the text as `read_blocks` does, but in chunks that may end within a line."""
     try:
         with _open(path) as file:
-            yield from _in_utf8(unpacked(_Source(file, path, limits), BLOCK_BYTES))
+            yield from _transcode_to_utf8(decompress_blocks(_Source(file, path, limits), BLOCK_BYTES))
     except Damaged as error:
         raise InvalidInput(path, None, str(error)) from error
     except (OSError, ValueError) as error:
@@ -133,7 +133,7 @@ class _Source:
             self._limits.check()
             # Reading detects a missing writer, but may block on standard input, which was not opened here.
             ask_for_writer = time.monotonic() > patience and self._path != "-"
-            if self._poll.poll(_GLANCE_MS) or ask_for_writer:
+            if self._poll.poll(_POLL_MS) or ask_for_writer:
                 taken = self._file.read(size)
                 self._ended = taken == b""
                 if taken:
@@ -141,7 +141,7 @@ class _Source:
         return b""
 
 
-def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
+def _transcode_to_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
     """Yield the text in UTF-8, without its byte order mark."""
     first = next(blocks, b"")
     while len(first) < 4 and (more := next(blocks, b"")):
@@ -158,7 +158,7 @@ def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
     yield from blocks
 
 
-def depth_of(value: object) -> int:
+def measure_nesting(value: object) -> int:
     """Return how deeply objects and arrays are nested in a decoded value."""
     deepest = 0
     level = [value]
@@ -170,12 +170,12 @@ def depth_of(value: object) -> int:
     return deepest
 
 
-def line_ends(text: bytes) -> int:
+def count_newlines(text: bytes) -> int:
     """Return the number of newlines. `replace` finds them several times as fast as `count`."""
     return len(text) - len(text.replace(b"\n", b""))
 
 
-def whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[bytes]:
+def align_to_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[bytes]:
     """Yield the same text in blocks of whole lines. Raises InvalidInput for an overlong line."""
     line = 1
     rest = bytearray()
@@ -186,7 +186,7 @@ def whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[
             whole = b"".join((rest, memoryview(block)[:end])) if rest else block[:end]
             rest = bytearray(block[end:])
             yield whole
-            line += line_ends(whole)
+            line += count_newlines(whole)
         else:
             rest += block
         if len(rest) > MAX_LINE_BYTES:
@@ -195,7 +195,7 @@ def whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[
         yield bytes(rest)
 
 
-def first_line(blocks: Iterator[bytes]) -> tuple[int, bytes, Iterator[bytes]]:
+def split_first_line(blocks: Iterator[bytes]) -> tuple[int, bytes, Iterator[bytes]]:
     """Return the number of the first line that is not blank, that line, and the blocks after it."""
     number = 1
     for block in blocks:
@@ -229,7 +229,7 @@ class LineDecoder(Generic[Decoded]):
         blocks start.
         """
         first = self.line
-        count = line_ends(block)
+        count = count_newlines(block)
         if not block.endswith(b"\n"):
             count += 1
         self.line += count
@@ -264,7 +264,7 @@ class LineDecoder(Generic[Decoded]):
         try:
             return self._decoder.decode(line)
         except msgspec.ValidationError as error:
-            raise InvalidInput(self.name, number, explained(str(error), self._type)) from error
+            raise InvalidInput(self.name, number, explain_validation_error(str(error), self._type)) from error
         except _NOT_JSON as error:
             raise InvalidInput(self.name, number, f"expected one JSON object in UTF-8: {error}") from error
         except RecursionError as error:
@@ -274,49 +274,49 @@ class LineDecoder(Generic[Decoded]):
 # ---- messages about invalid fields
 
 
-def explained(text: str, type_: Any) -> str:
+def explain_validation_error(text: str, type_: Any) -> str:
     """Reword msgspec's "Expected `int` - at `$.state.term`" as "state.term: expected `int`", and add the allowed values."""
     problem, _, path = text.partition(" - at `")
     field = path[:-1].removeprefix("$").removeprefix(".")
     problem = problem[:1].lower() + problem[1:]
     if not problem.startswith(("expected", "object")):
         got = problem.removeprefix("invalid enum value ").removeprefix("invalid value ")
-        problem = _expectation(_type_info(type_), field) + got
+        problem = _describe_allowed_values(_inspect_type(type_), field) + got
     return f"{field}: {problem}" if field else problem
 
 
-def _expectation(type_: inspect.Type, field: str) -> str:
+def _describe_allowed_values(type_: inspect.Type, field: str) -> str:
     types = [type_]
     for name in field.replace("[", ".[").split("."):
-        types = [inner for outer in types for inner in _inside(outer, name)]
+        types = [inner for outer in types for inner in _list_field_types(outer, name)]
     values = [str(value) for each in types if isinstance(each, inspect.LiteralType) for value in each.values]
     ranges = [f"an integer from {each.ge} to {each.le}" for each in types if isinstance(each, inspect.IntType)]
     expected = " or ".join([*dict.fromkeys(ranges), ", ".join(dict.fromkeys(values))]).removesuffix(" or ")
     return f"expected {expected}, got " if expected else ""
 
 
-def _inside(type_: inspect.Type, name: str) -> Iterable[inspect.Type]:
+def _list_field_types(type_: inspect.Type, name: str) -> Iterable[inspect.Type]:
     """Yield the possible types of a field, or of an item of an array. A tag is treated as a literal."""
     if isinstance(type_, inspect.UnionType):
         for each in type_.types:
-            yield from _inside(each, name)
+            yield from _list_field_types(each, name)
     elif isinstance(type_, inspect.StructType):
         if type_.tag is not None and name == type_.tag_field:
             yield inspect.LiteralType((type_.tag,))
         for field in type_.fields:
             if field.encode_name == name:
-                yield from _alternatives(field.type)
+                yield from _list_alternatives(field.type)
     elif isinstance(type_, inspect.VarTupleType):
-        yield from _alternatives(type_.item_type)
+        yield from _list_alternatives(type_.item_type)
     elif isinstance(type_, inspect.TupleType):
         for each in type_.item_types:
-            yield from _alternatives(each)
+            yield from _list_alternatives(each)
 
 
-def _alternatives(type_: inspect.Type) -> Iterable[inspect.Type]:
+def _list_alternatives(type_: inspect.Type) -> Iterable[inspect.Type]:
     return type_.types if isinstance(type_, inspect.UnionType) else (type_,)
 
 
 @lru_cache(maxsize=8)
-def _type_info(type_: Any) -> inspect.Type:
+def _inspect_type(type_: Any) -> inspect.Type:
     return inspect.type_info(type_)

@@ -35,22 +35,22 @@ class Source(Protocol):
     def read(self, size: int, /) -> bytes: ...
 
 
-def unpacked(source: Source, size: int) -> Iterator[bytes]:
+def decompress_blocks(source: Source, size: int) -> Iterator[bytes]:
     """Return the contents of a file, decompressed if necessary, in blocks of about this size. Raises Damaged."""
     first = source.peek(_LONGEST_MAGIC)
-    for packing in _PACKINGS:
+    for packing in _COMPRESSIONS:
         if first.startswith(packing.magic):
-            return _whole(packing, source, size)
+            return _decompress(packing, source, size)
     return iter(lambda: source.read(size), b"")
 
 
-class _Packing(NamedTuple):
+class _Compression(NamedTuple):
     name: str
     magic: bytes
     contents: Callable[[BinaryIO, int], Iterator[bytes]]
 
 
-def _whole(packing: _Packing, source: Source, size: int) -> Iterator[bytes]:
+def _decompress(packing: _Compression, source: Source, size: int) -> Iterator[bytes]:
     """Yield the contents, and translate each library's errors for bad data into Damaged."""
     try:
         yield from packing.contents(cast(BinaryIO, source), size)
@@ -62,27 +62,27 @@ def _whole(packing: _Packing, source: Source, size: int) -> Iterator[bytes]:
         raise Damaged(f"expected whole {packing.name} data: {error}") from error
 
 
-def _gzip(file: BinaryIO, size: int) -> Iterator[bytes]:
+def _read_gzip(file: BinaryIO, size: int) -> Iterator[bytes]:
     with gzip.GzipFile(fileobj=file) as reader:
         while block := reader.read1(size):  # also returns the data before the end of a truncated file
             yield block
 
 
-def _xz(file: BinaryIO, size: int) -> Iterator[bytes]:
+def _read_xz(file: BinaryIO, size: int) -> Iterator[bytes]:
     with lzma.LZMAFile(file) as reader:
         while block := reader.read1(size):
             yield block
 
 
-def _bzip2(file: BinaryIO, size: int) -> Iterator[bytes]:
+def _read_bzip2(file: BinaryIO, size: int) -> Iterator[bytes]:
     with bz2.BZ2File(file) as reader:
         while block := reader.read1(size):
             yield block
 
 
-def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
+def _read_zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
     """Decompress frame by frame: the reader of zstandard accepts a truncated frame as complete."""
-    decompressor, zstd_error = _zstd_library()
+    decompressor, zstd_error = _import_zstd()
     frame = None
     block = bytearray()
     while packed := file.read(size):
@@ -106,7 +106,7 @@ def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
         raise EOFError("it ends inside a frame")
 
 
-def _zstd_library() -> tuple[Callable[[], Any], type[Exception]]:
+def _import_zstd() -> tuple[Callable[[], Any], type[Exception]]:
     """Return the factory of a frame's decompressor, and its error type. The standard library has zstd since Python 3.14."""
     if sys.version_info >= (3, 14):
         from compression import zstd
@@ -117,7 +117,7 @@ def _zstd_library() -> tuple[Callable[[], Any], type[Exception]]:
     return zstandard.ZstdDecompressor().decompressobj, zstandard.ZstdError
 
 
-def _zip(file: BinaryIO, size: int) -> Iterator[bytes]:
+def _read_zip(file: BinaryIO, size: int) -> Iterator[bytes]:
     """Yield the only file of an archive, which may be compressed again. The list of files is at the end, so we need a copy."""
     with tempfile.TemporaryFile() as copy:
         copyfileobj(file, copy)
@@ -131,15 +131,15 @@ def _zip(file: BinaryIO, size: int) -> Iterator[bytes]:
             with cast(zipfile.ZipExtFile, archive.open(files[0])) as member:
                 if member.peek(len(_ZIP_MAGIC)).startswith(_ZIP_MAGIC):
                     raise Damaged("expected a trace or a log in the zip archive, got another archive")
-                yield from unpacked(member, size)
+                yield from decompress_blocks(member, size)
 
 
 _ZIP_MAGIC = b"PK\x03\x04"
-_PACKINGS = (
-    _Packing("gzip", b"\x1f\x8b", _gzip),
-    _Packing("xz", b"\xfd7zXZ\0", _xz),
-    _Packing("zstd", b"\x28\xb5\x2f\xfd", _zstd),
-    _Packing("bzip2", b"BZh", _bzip2),
-    _Packing("zip", _ZIP_MAGIC, _zip),
+_COMPRESSIONS = (
+    _Compression("gzip", b"\x1f\x8b", _read_gzip),
+    _Compression("xz", b"\xfd7zXZ\0", _read_xz),
+    _Compression("zstd", b"\x28\xb5\x2f\xfd", _read_zstd),
+    _Compression("bzip2", b"BZh", _read_bzip2),
+    _Compression("zip", _ZIP_MAGIC, _read_zip),
 )
-_LONGEST_MAGIC = max(len(packing.magic) for packing in _PACKINGS)
+_LONGEST_MAGIC = max(len(packing.magic) for packing in _COMPRESSIONS)

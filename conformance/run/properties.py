@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.names import similar, unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
 
 ENDED_EARLY = "the search is incomplete"
@@ -20,34 +20,34 @@ ENDED_EARLY = "the search is incomplete"
 _DECIDED = Verdict.HOLDS, Verdict.VIOLATED
 
 
-def checked(result: Result) -> dict[str, Verdict]:
+def list_checked(result: Result) -> dict[str, Verdict]:
     """Return the properties that hold or are violated, with their verdicts."""
     return {name: verdict for name, verdict in (result.details.properties or {}).items() if verdict in _DECIDED}
 
 
-def unchecked(result: Result) -> dict[str, str]:
+def list_unchecked(result: Result) -> dict[str, str]:
     """Return the other properties, each with what is lacking. A property whose check has reached a limit is among them."""
     reasons = dict.fromkeys(result.details.properties or (), "its check did not finish")
     reasons |= result.details.not_judged or {}
-    done = checked(result)
+    done = list_checked(result)
     return {name: why for name, why in reasons.items() if name not in done}
 
 
-def counted(result: Result) -> str:
+def format_property_counts(result: Result) -> str:
     """Return the numbers of checked and unchecked properties in words, or "" if the result is not about properties."""
     if result.details.properties is UNSET:
         return ""
-    done = len(checked(result))
-    return f"{done} {'property' if done == 1 else 'properties'} checked, {len(unchecked(result))} not checked"
+    done = len(list_checked(result))
+    return f"{done} {'property' if done == 1 else 'properties'} checked, {len(list_unchecked(result))} not checked"
 
 
-def judged_as(held: Iterable[str], violated: Iterable[str] = (), not_judged: Mapping[str, str] = {}) -> Details:
+def record_verdicts(held: Iterable[str], violated: Iterable[str] = (), not_judged: Mapping[str, str] = {}) -> Details:
     """Return the details that say which properties an engine has checked, and what is lacking for the others."""
     properties = dict.fromkeys(held, Verdict.HOLDS) | dict.fromkeys(violated, Verdict.VIOLATED)
     return Details(properties=properties, not_judged={name: why for name, why in not_judged.items() if name not in properties})
 
 
-def about(result: Result, name: str) -> Result:
+def set_only_property(result: Result, name: str) -> Result:
     """Return the result with `name` as its only property, whose verdict is that of the result."""
     if result.verdict in _DECIDED:
         only = Details(properties={name: result.verdict}, not_judged={})
@@ -56,20 +56,22 @@ def about(result: Result, name: str) -> Result:
     return replace(result, details=result.details | only)
 
 
-def substantiated(result: Result) -> Result:
+def reject_vacuous_pass(result: Result) -> Result:
     """Return the result, but `unknown` if it says `holds` although no property was checked."""
-    if result.verdict is not Verdict.HOLDS or result.details.properties is UNSET or checked(result):
+    if result.verdict is not Verdict.HOLDS or result.details.properties is UNSET or list_checked(result):
         return result
-    lacking = "; ".join(dict.fromkeys(unchecked(result).values())) or "there is nothing that a property is about"
-    return _unknown(result, shortened(f"no property was checked: {lacking}"))
+    lacking = "; ".join(dict.fromkeys(list_unchecked(result).values())) or "there is nothing that a property is about"
+    return _downgrade_to_unknown(result, shortened(f"no property was checked: {lacking}"))
 
 
-def requiring(result: Result, names: Iterable[str]) -> Result:
+def require_properties(result: Result, names: Iterable[str]) -> Result:
     """Return the result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
-    done = checked(result)
-    lacking = unchecked(result)
+    done = list_checked(result)
+    lacking = list_unchecked(result)
     missing = {
-        name: lacking[name] if name in lacking else f"no such property here: {unknown_value(name, names_of(result))}"
+        name: lacking[name]
+        if name in lacking
+        else f"no such property here: {explain_unknown_value(name, list_property_ids(result))}"
         for name in names
         if name not in done
     }
@@ -79,20 +81,25 @@ def requiring(result: Result, names: Iterable[str]) -> Result:
     details = result.details
     details |= Details(properties=details.properties or {}, not_judged=(details.not_judged or {}) | missing)
     reasons = "; ".join(f"{name} is required, but was not checked: {why}" for name, why in missing.items())
-    return _unknown(replace(result, details=details), reasons)
+    return _downgrade_to_unknown(replace(result, details=details), reasons)
 
 
-def _unknown(result: Result, reason: str) -> Result:
+def _downgrade_to_unknown(result: Result, reason: str) -> Result:
     return replace(result, verdict=Verdict.UNKNOWN, message=reason if result.message in reason else f"{reason}; {result.message}")
 
 
-def names_of(result: Result) -> list[str]:
+def list_property_ids(result: Result) -> list[str]:
     """Return all properties of a result's subject, checked or not."""
-    return [*checked(result), *unchecked(result)]
+    return [*list_checked(result), *list_unchecked(result)]
 
 
-def unmatched(names: Iterable[str], results: Sequence[Result]) -> list[Result]:
+def report_unmatched_requirements(names: Iterable[str], results: Sequence[Result]) -> list[Result]:
     """Return an `unknown` result for each required property that no subject has, so that a misspelt name never passes."""
-    known = dict.fromkeys(name for result in results for name in names_of(result))
-    messages = {name: f"no input has the required property {name}{similar(name, known)}" for name in names if name not in known}
-    return [about(Result(name, "requirement", Verdict.UNKNOWN, message=message), name) for name, message in messages.items()]
+    known = dict.fromkeys(name for result in results for name in list_property_ids(result))
+    messages = {
+        name: f"no input has the required property {name}{suggest_similar(name, known)}" for name in names if name not in known
+    }
+    return [
+        set_only_property(Result(name, "requirement", Verdict.UNKNOWN, message=message), name)
+        for name, message in messages.items()
+    ]

@@ -13,9 +13,9 @@ from typing import Annotated, Any, Generic, Literal, Protocol, TypeVar
 
 from msgspec import Meta, Struct, field, json
 
-from kubeproof.conformance.run.format import Checker, Format, Judged, Reader
+from kubeproof.conformance.run.format import Checker, Format, Reader, TraceVerdicts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import LineDecoder, first_line, read_blocks
+from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -96,7 +96,7 @@ class RunReader(Generic[AnyEvent]):
     """Reads a Run: `header`, then the events in blocks. Raises InvalidInput, with the line, for anything that is not a Run."""
 
     def __init__(self, path: str, event_type: Any = Event, blocks: Iterator[bytes] | None = None) -> None:
-        number, line, self._blocks = first_line(read_blocks(path) if blocks is None else blocks)
+        number, line, self._blocks = split_first_line(read_blocks(path) if blocks is None else blocks)
         self.header = _read_header(path, number, line)
         self._decoder = _EventDecoder[AnyEvent](path, event_type, line=number + 1)
 
@@ -167,7 +167,9 @@ def _is_header(line: bytes) -> bool:
     return True
 
 
-def run_format(system: str, open_: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | Judged]) -> Format:
+def make_run_format(
+    system: str, open_: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | TraceVerdicts]
+) -> Format:
     """Return the format of a system's Runs."""
 
     def recognises(line: bytes) -> bool:
@@ -180,7 +182,7 @@ def run_format(system: str, open_: Callable[[str, Iterator[bytes], Limits], tupl
     return Format("run", recognises, open_, f'"kubeproof":"run" (the header of a Run of {system})', system)
 
 
-class _GivenTwice(Exception):
+class _DuplicateField(Exception):
     """An object has a duplicate field, whose name is the message."""
 
 
@@ -188,16 +190,16 @@ def _require_single_fields(path: str, number: int, line: bytes) -> None:
     """Raise InvalidInput if an object in the line has a duplicate field. Lines that are not JSON are rejected elsewhere."""
     try:
         # msgspec has no hook that sees duplicate fields. Numbers stay text, because their values do not matter here.
-        std_json.loads(line, object_pairs_hook=_single_fields, parse_int=str, parse_float=str)
-    except _GivenTwice as error:
+        std_json.loads(line, object_pairs_hook=_reject_duplicates, parse_int=str, parse_float=str)
+    except _DuplicateField as error:
         raise InvalidInput(path, number, f"expected each field once, got {str(error)!r} twice") from error
     except (ValueError, RecursionError):
         return
 
 
-def _single_fields(pairs: list[tuple[str, object]]) -> None:
+def _reject_duplicates(pairs: list[tuple[str, object]]) -> None:
     seen: set[str] = set()
     for name, _ in pairs:
         if name in seen:
-            raise _GivenTwice(name)
+            raise _DuplicateField(name)
         seen.add(name)

@@ -18,9 +18,9 @@ import msgspec
 
 from kubeproof.conformance.run.details.evidence import RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import judged_as, substantiated
+from kubeproof.conformance.run.properties import record_verdicts, reject_vacuous_pass
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
@@ -38,7 +38,7 @@ class Outcome(NamedTuple):
     """Further details of a violation in a Run with this path."""
 
 
-def simulated(
+def run_simulation(
     system: str,
     given: SimulationDetails,
     run_into: Callable[[Limits, LineSink | None], Outcome],
@@ -50,18 +50,20 @@ def simulated(
     The Run is written to `out`. Without it, that of a violation is written to a temporary folder, by running the same again.
     """
     begun = time.perf_counter()
-    with nullcontext() if out is None else replacing(out) as file:
+    with nullcontext() if out is None else write_atomically(out) as file:
         outcome = run_into(limits or Limits(), file)
     if outcome.verdict is Verdict.VIOLATED and out is None:
         out = str(Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{system}-seed-{given.seed}.ndjson")
-        with replacing(out) as file:
+        with write_atomically(out) as file:
             run_into(Limits(), file)
-    details = SimulationDetails(run=out) | judged_as(()) | outcome.details | given
+    details = SimulationDetails(run=out) | record_verdicts(()) | outcome.details | given
     if outcome.evidence:
         details |= outcome.evidence(out)
     seconds = time.perf_counter() - begun
     subject = f"{system} seed {given.seed}"
-    return substantiated(Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details))
+    return reject_vacuous_pass(
+        Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details)
+    )
 
 
 def read_plan(kind: type[Plan], options: Mapping[str, Any]) -> Plan:

@@ -17,7 +17,7 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.details.kinds import read_details
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
@@ -29,7 +29,7 @@ FILES_MAX = 16
 T = TypeVar("T")
 
 
-def program_digest(folders: tuple[str, ...] = PARTS) -> str:
+def hash_program(folders: tuple[str, ...] = PARTS) -> str:
     """Return a digest of kubeproof's files, since another version may have other results."""
     digest = sha256()
     for folder in folders:
@@ -45,7 +45,7 @@ class Unfinished(Generic[T]):
     """
 
     def __init__(self, what: object, type_: Any) -> None:
-        self._path = cache_folder("unfinished") / sha256(repr(what).encode()).hexdigest()
+        self._path = locate_cache_folder("unfinished") / sha256(repr(what).encode()).hexdigest()
         self._parts: dict[str, T] = {}
         decoder = msgspec.json.Decoder(tuple[str, type_])
         with suppress(OSError):
@@ -83,14 +83,14 @@ class UnfinishedResults:
     """The journal of a command with many results. Only those that hold are kept, so the evidence of a failure is always fresh."""
 
     def __init__(self, command: str) -> None:
-        self._kept: Unfinished[_StoredResult] = Unfinished((command, program_digest()), _StoredResult)
+        self._kept: Unfinished[_StoredResult] = Unfinished((command, hash_program()), _StoredResult)
         self._has_unknown = False
 
-    def left(self, names: Iterable[str]) -> list[str]:
+    def list_remaining(self, names: Iterable[str]) -> list[str]:
         """Return the names that have no result yet."""
         return [name for name in names if self._kept.get(name) is None]
 
-    def judged(self, name: str, judge: Callable[[], Result]) -> Result:
+    def recall_or_check(self, name: str, judge: Callable[[], Result]) -> Result:
         """Return the result of an interrupted run, or a new one. `name` must identify all that it depends on besides the
         program.
         """
@@ -109,7 +109,7 @@ class UnfinishedResults:
             self._kept.forget()
 
 
-def stamp_of(path: Path) -> str | None:
+def hash_input(path: Path) -> str | None:
     """Return a digest of a file or a folder, or None if it is neither. Modification times would differ in each checkout of CI."""
     if not path.is_dir() and not path.is_file():
         return None

@@ -141,7 +141,7 @@ class InvalidInput(Exception):
 LONGEST_TEXT = 500
 
 
-def steps_text(count: int) -> str:
+def format_step_count(count: int) -> str:
     """Return the length of a path in words: "1 step", "2 steps"."""
     return "1 step" if count == 1 else f"{count} steps"
 

@@ -10,14 +10,14 @@ from collections import Counter
 from collections.abc import Sequence
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.models.catalogue import NAMES, load
 
 ALL_TAKEN = "every_action_is_taken"
 
 
-def taken_actions(explorations: Sequence[Result]) -> Result:
+def check_action_coverage(explorations: Sequence[Result]) -> Result:
     """Return a result that holds if these explorations together take all actions."""
     if any(result.verdict is Verdict.UNKNOWN for result in explorations):
         return Result("actions", "exploration", Verdict.UNKNOWN, message="not all scenarios were explored")
@@ -29,7 +29,7 @@ def taken_actions(explorations: Sequence[Result]) -> Result:
     actions = [f"{name}.{action}" for name in NAMES for action in load(name).actions]
     if missing := [f"no scenario takes {action}" for action in actions if not taken[action]]:
         return Result(
-            "actions", "exploration", Verdict.VIOLATED, ALL_TAKEN, "; ".join(missing), details=judged_as((), [ALL_TAKEN])
+            "actions", "exploration", Verdict.VIOLATED, ALL_TAKEN, "; ".join(missing), details=record_verdicts((), [ALL_TAKEN])
         )
     message = f"scenarios take all {len(actions)} actions of the specifications"
-    return Result("actions", "exploration", Verdict.HOLDS, None, message, details=judged_as([ALL_TAKEN], ()))
+    return Result("actions", "exploration", Verdict.HOLDS, None, message, details=record_verdicts([ALL_TAKEN], ()))

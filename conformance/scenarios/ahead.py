@@ -8,25 +8,25 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from kubeproof.conformance.catalogue import model_of
+from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.workers.executor import Executor, WorkerLost
-from kubeproof.conformance.workers.processes import Processes, processes
+from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
-Judge = Callable[[str, Limits], Result]
+Check = Callable[[str, Limits], Result]
 
 
-def local_processes(tasks: int) -> Executor:
+def make_warm_executor(tasks: int) -> Executor:
     """Return an executor with one process per processor, but no more than there are tasks.
 
     A tiny exploration runs first, so that the forked workers inherit what the search has loaded.
     """
-    executor = processes(min(tasks, available_processors()))
+    executor = make_local_executor(min(tasks, available_processors()))
     if isinstance(executor, Processes):
-        Exploration(model_of("register")(), Limits()).run()
+        Exploration(load_model_factory("register")(), Limits()).run()
     return executor
 
 
@@ -38,7 +38,7 @@ class Ahead:
     """
 
     def __init__(
-        self, kind: str, check: Judge, subjects: Sequence[str], limits: Callable[[], Limits], executor: Executor | None = None
+        self, kind: str, check: Check, subjects: Sequence[str], limits: Callable[[], Limits], executor: Executor | None = None
     ) -> None:
         def work(task: tuple[str, Limits]) -> tuple[str, Result | Exception]:
             subject, its_limits = task
@@ -48,9 +48,9 @@ class Ahead:
                 return subject, keep_traceback(error)
 
         subjects = [*dict.fromkeys(subjects)]
-        executor = executor or local_processes(len(subjects))
+        executor = executor or make_warm_executor(len(subjects))
         self._kind = kind
-        self._results = executor.over(work, ((subject, limits()) for subject in subjects), lambda: None)
+        self._results = executor.map_unordered(work, ((subject, limits()) for subject in subjects), lambda: None)
         self._ready: dict[str, Result | Exception] = {}
         self._lost = ""
 

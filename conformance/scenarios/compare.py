@@ -19,20 +19,20 @@ from typing import Any
 from msgspec import UNSET
 
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.nodes.agreement import Agreement, questions
-from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, node_of, options_of
+from kubeproof.conformance.nodes.agreement import Agreement, generate_questions
+from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, create_node, query_node_options
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.models import raft_nodes
 from kubeproof.conformance.nodes.observable import Pairs
-from kubeproof.conformance.nodes.options import every_option, refuse
+from kubeproof.conformance.nodes.options import collect_all_options, refuse
 from kubeproof.conformance.nodes.outcome import Difference
-from kubeproof.conformance.nodes.random_walks import RandomWalks, started, unbounded
+from kubeproof.conformance.nodes.random_walks import RandomWalks, remove_bounds, start_members
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.raft.model.model import model_of
+from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 KIND = "comparison"
@@ -53,16 +53,16 @@ def compare(
 ) -> Result:
     """Compare all local steps that a scenario reaches."""
     started_s = time.perf_counter()
-    setup, node_options = _loaded(name, settings)
-    model = replace(model_of(setup), symmetry=None, always=(), sometimes=(), recoverable=())
+    setup, node_options = _load_setup(name, settings)
+    model = replace(build_raft_model(setup), symmetry=None, always=(), sometimes=(), recoverable=())
     exploration = Exploration(model, limits, threads=threads, progress=progress)
-    agreement = Agreement(started(setup), program(node, setup, every_option(setup), node_options))
+    agreement = Agreement(start_members(setup), make_compared_node(node, setup, collect_all_options(setup), node_options))
     verdict = Verdict.HOLDS
     message = ""
     try:
         with agreement.child:
             exploration.run()
-            agreement.run(questions(exploration, agreement.members), limits)
+            agreement.run(generate_questions(exploration, agreement.members), limits)
         if not agreement.asked and not agreement.differences:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
         states = exploration.statistics.distinct
@@ -73,10 +73,12 @@ def compare(
     differences = agreement.differences
     if differences:
         verdict = Verdict.VIOLATED
-        message = f"{_differ(differences, agreement.asked)}; {agreement.behind:,} behind them were not compared"
+        message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} behind them were not compared"
     states = exploration.statistics.distinct
-    details = ComparisonDetails(node, states=states, local_transitions=agreement.asked, differences=grouped(differences))
-    return _result(name, verdict, message, started_s, details)
+    details = ComparisonDetails(
+        node, states=states, local_transitions=agreement.asked, differences=group_differences(differences)
+    )
+    return _make_result(name, verdict, message, started_s, details)
 
 
 def compare_observable(
@@ -84,18 +86,18 @@ def compare_observable(
 ) -> Result:
     """Compare only the envelopes of messages and the public state, in all local steps that a scenario reaches."""
     started_s = time.perf_counter()
-    setup, node_options = _loaded(name, settings)
+    setup, node_options = _load_setup(name, settings)
     setup = replace(setup, symmetry=False, recovery=False)
-    refuse(setup, raft_nodes.NOT_HERE, "only messages between members can be observed")
-    theirs = raft_nodes.node_for(node, setup, (), node_options)
-    pairs = Pairs(raft_nodes.node_for(REFERENCE, setup, setup.bugs, {}), theirs)
+    refuse(setup, raft_nodes.UNSUPPORTED_SETTINGS, "only messages between members can be observed")
+    theirs = raft_nodes.create_node_for_setup(node, setup, (), node_options)
+    pairs = Pairs(raft_nodes.create_node_for_setup(REFERENCE, setup, setup.bugs, {}), theirs)
     verdict = Verdict.HOLDS
     message = ""
     states = 0
     with theirs if isinstance(theirs, Child) else nullcontext():
-        differences = [difference for difference in map(pairs.initial_difference, setup.ids) if difference is not None]
+        differences = [difference for difference in map(pairs.compare_initial_states, setup.ids) if difference is not None]
         if not differences:
-            model = replace(raft_nodes.cluster_of(pairs, setup), always=(), sometimes=())
+            model = replace(raft_nodes.build_cluster_model(pairs, setup), always=(), sometimes=())
             # The pairs note their differences in this process, so it takes all steps.
             exploration = Exploration(model, limits, threads=1, progress=progress)
             try:
@@ -103,23 +105,23 @@ def compare_observable(
             except LimitReached as limit:
                 verdict = Verdict.UNKNOWN
                 message = f"{limit} after {len(pairs.compared):,} local transitions"
-            differences = pairs.differences()
+            differences = pairs.list_differences()
             states = exploration.statistics.distinct
     compared = len(pairs.compared)
     if differences:
         verdict = Verdict.VIOLATED
-        message = f"{_differ(differences, compared)}; nothing behind them was compared"
+        message = f"{_summarize_differences(differences, compared)}; nothing behind them was compared"
     elif verdict is Verdict.HOLDS:
         if states == 1:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
         message = (
             f"equal in messages and public state on all {compared:,} local transitions reachable in {states:,} global states"
         )
-    details = ComparisonDetails(node, states=states, local_transitions=compared, differences=grouped(differences))
-    return _result(name, verdict, message, started_s, details)
+    details = ComparisonDetails(node, states=states, local_transitions=compared, differences=group_differences(differences))
+    return _make_result(name, verdict, message, started_s, details)
 
 
-def _differ(differences: Sequence[Difference], compared: int) -> str:
+def _summarize_differences(differences: Sequence[Difference], compared: int) -> str:
     """Say how many initial states and local transitions differ."""
     initial = sum(difference.state is None for difference in differences)
     parts = []
@@ -133,9 +135,11 @@ def _differ(differences: Sequence[Difference], compared: int) -> str:
 def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int, seed: int, limits: Limits) -> Result:
     """Compare this many steps along random paths, without the scenario's bounds. An equal result proves nothing."""
     started_s = time.perf_counter()
-    bounded, node_options = _loaded(name, settings)
-    setup = unbounded(bounded)
-    walks = RandomWalks(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, node_options))
+    bounded, node_options = _load_setup(name, settings)
+    setup = remove_bounds(bounded)
+    walks = RandomWalks(
+        setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, node_options)
+    )
     verdict = Verdict.UNKNOWN
     message = f"equal on {steps:,} random steps, which proves nothing"
     difference = None
@@ -147,12 +151,12 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
         verdict = Verdict.VIOLATED
         message = f"a difference after {len(difference.history)} steps of one member; found by {walks.taken:,} random ones"
     details = ComparisonDetails(
-        node, walked=walks.taken, seed=seed, differences=[] if difference is None else grouped([difference])
+        node, walked=walks.taken, seed=seed, differences=[] if difference is None else group_differences([difference])
     )
-    return _result(name, verdict, message, started_s, details)
+    return _make_result(name, verdict, message, started_s, details)
 
 
-def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
+def _load_setup(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
     """Return the setup of a Raft scenario, and the options of its node. Raises InvalidInput for another system."""
     scenario = load(name, settings)
     if scenario.system != "raft":
@@ -161,32 +165,37 @@ def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
     return Setup(**sizes, bugs=scenario.bugs), scenario.node_options
 
 
-def program(node: str, setup: Setup, options: Options, own: Options | None = None) -> Child:
+def make_compared_node(node: str, setup: Setup, options: Options, own: Options | None = None) -> Child:
     """Return the process to compare. Raises InvalidInput if the node is not a process, or lacks the reference's options."""
-    child = node_of(node, setup.members, options, own) if options.keys() <= options_of(node).keys() else None
+    child = create_node(node, setup.members, options, own) if options.keys() <= query_node_options(node).keys() else None
     if not isinstance(child, Child):
         expected = "an implementation that returns its state as the reference does, and has its options"
         raise InvalidInput("node", None, f"expected {expected}, got {node}; --observable compares any other node")
     return child
 
 
-def _result(name: str, verdict: Verdict, message: str, started_s: float, details: ComparisonDetails) -> Result:
+def _make_result(name: str, verdict: Verdict, message: str, started_s: float, details: ComparisonDetails) -> Result:
     broken = AGREEMENT if verdict is Verdict.VIOLATED else None
-    return about(Result(name, KIND, verdict, broken, message, time.perf_counter() - started_s, details), AGREEMENT)
+    return set_only_property(Result(name, KIND, verdict, broken, message, time.perf_counter() - started_s, details), AGREEMENT)
 
 
-def grouped(differences: Iterable[Difference]) -> list[DifferenceGroup]:
+def group_differences(differences: Iterable[Difference]) -> list[DifferenceGroup]:
     """Group differences by the fields that differ, the most frequent first. Each has the first difference and some others."""
     by_fields: dict[tuple[str, ...], list[Difference]] = defaultdict(list)
     for difference in differences:
         by_fields[difference.fields].append(difference)
     return [
-        DifferenceGroup(list(cause), len(group), _told(group[0]), [_told(difference) for difference in group[1 : OTHERS_MAX + 1]])
+        DifferenceGroup(
+            list(cause),
+            len(group),
+            _report_difference(group[0]),
+            [_report_difference(difference) for difference in group[1 : OTHERS_MAX + 1]],
+        )
         for cause, group in sorted(by_fields.items(), key=lambda item: -len(item[1]))
     ]
 
 
-def _told(difference: Difference) -> DifferingStep:
+def _report_difference(difference: Difference) -> DifferingStep:
     return DifferingStep(
         difference.number,
         difference.state,

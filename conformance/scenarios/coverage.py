@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kubeproof.conformance.explore.explorer import DEADLOCK, Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
-from kubeproof.conformance.explore.predicates import size_of
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
+from kubeproof.conformance.explore.predicates import get_arity
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Model
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.details.exploration import SearchBound
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.scenario import Scenario
@@ -23,7 +23,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 Search = Exploration | WholeExploration
 
 
-def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict[str, SearchBound]:
+def describe_bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict[str, SearchBound]:
     """Describe the bounds and budgets that have dropped steps, under the names of the settings that raise them."""
     link_max = model.messages_max if model.link_max is None else model.link_max
     values = {MESSAGES: int(model.messages_max), LINK: int(link_max), **model.budgets, **model.bounds}
@@ -38,45 +38,45 @@ def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict
     return found
 
 
-def dropped_steps(exploration: Search) -> dict[str, int]:
+def count_dropped_steps(exploration: Search) -> dict[str, int]:
     """Count the steps that each bound and budget has dropped, or has replaced by others."""
     dropped = dict(exploration.statistics.dropped)
     (_, labels) = exploration.coverage()
     return dropped | {bound: dropped.get(bound, 0) + labels[bound] for bound in exploration.model.bounds}
 
 
-def property_ids(model: Model) -> list[str]:
+def list_property_ids(model: Model) -> list[str]:
     """Return the ids of all properties that a model can violate."""
     deadlock = () if model.may_end is None else (DEADLOCK,)
     return [property_.id for property_ in (*model.always, *deadlock, *model.sometimes, *model.recoverable, *model.eventually)]
 
 
-def inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
+def find_inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
     """Return the properties that no search of this model checks, each with the reason."""
     reasons = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out") | dict(model.not_guaranteed)
     components = len(model.component_names)
     for property_ in (*model.always, *model.observable):
-        if (size := size_of(property_, components)) > components:
+        if (size := get_arity(property_, components)) > components:
             reasons[property_.id] = f"it is about {size} components, and the model has {components}"
     return reasons
 
 
-def checked(scenario: Scenario, exploration: Search) -> tuple[dict[str, Verdict], dict[str, str]]:
+def collect_verdicts(scenario: Scenario, exploration: Search) -> tuple[dict[str, Verdict], dict[str, str]]:
     """Return the verdicts after a complete search without a violation, and the unchecked properties with the reasons."""
     model = exploration.model
-    unchecked = inapplicable(scenario, model)
+    unchecked = find_inapplicable(scenario, model)
     unchecked |= {id_: "its `when` is true in no state" for id_, applies in exploration.applies.items() if not applies}
     events, _ = exploration.coverage()
     for goal in model.eventually:  # an event may not exist at this size, but one that is misspelt would count as fair
         for name in sorted({*goal.unfair} - events.keys()):
-            if hint := similar(name, events):
+            if hint := suggest_similar(name, events):
                 unchecked[goal.id] = f"its `unfair` has {name}, which is no event{hint}"
     missed = {witness.id for witness in model.sometimes} - exploration.witnessed.keys()
-    ids = [id_ for id_ in property_ids(model) if id_ not in unchecked]
+    ids = [id_ for id_ in list_property_ids(model) if id_ not in unchecked]
     return {id_: Verdict.VIOLATED if id_ in missed else Verdict.HOLDS for id_ in ids}, unchecked
 
 
-def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) -> str | None:
+def explain_narrow_bounds(scenario: Scenario, exploration: Search, *, is_violated: bool) -> str | None:
     """Return why the bounds of a complete search were too narrow to say anything about the system, or None.
 
     A result holds within the bounds that the author of a model has chosen. A default is no such choice, nor is a bound that
@@ -85,19 +85,19 @@ def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) ->
     """
     model = exploration.model
     statistics = exploration.statistics
-    dropped = bounds(scenario, model, dropped_steps(exploration))
-    if statistics.distinct == 1 and (statistics.outside or not is_violated) and _stands_still(model):
+    dropped = describe_bounds(scenario, model, count_dropped_steps(exploration))
+    if statistics.distinct == 1 and (statistics.outside or not is_violated) and _is_stuck_initially(model):
         names = ", ".join(f"{name}={bound.value}" for name, bound in dropped.items())
         return "no step changes the initial state" + (f" within {names}" if names else ": expected an event that is enabled")
     if isinstance(exploration, Exploration) and (count := statistics.dropped.get(MESSAGES)):
         if isinstance(model.messages_max, Default):
             return f"the default messages_max={model.messages_max} dropped {count:,} steps: set it in the model"
-        if is_own(scenario.system) and (sent := exploration.steps.most_sent()) > model.messages_max:
+        if is_own(scenario.system) and (sent := exploration.steps.count_most_sent()) > model.messages_max:
             return f"a step sends {sent} messages, so it is never taken within messages_max={model.messages_max}: raise it"
     return None
 
 
-def _stands_still(model: Model) -> bool:
+def _is_stuck_initially(model: Model) -> bool:
     """Return whether the initial state has no other successor. The count of states cannot tell, as symmetry merges some."""
-    first = first_state(model)
-    return all(reached == first for _, reached in successors(model, first))
+    first = make_initial_state(model)
+    return all(reached == first for _, reached in generate_successors(model, first))

@@ -34,23 +34,23 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.nodes.retake import confirm
-from kubeproof.conformance.proofs.custom_file import names_file
+from kubeproof.conformance.proofs.custom_file import is_file_name
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, LastStep, RefinementCounts
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, steps_text
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import Findings
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
-from kubeproof.conformance.scenarios.refine import map_for, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.scenarios.scenario import Scenario, is_goal, load
 from kubeproof.conformance.workers.executor import WorkerLost
 
@@ -60,7 +60,7 @@ if TYPE_CHECKING:
 NOT_AS_PINNED = "pinned_count"
 NOT_WITNESSED = "sometimes"
 NOT_REFINED = "refinement"
-TO_GO_ON = "explore another size, or list the goal under leaves_out in the scenario"
+UNCHECKED_GOAL_HINT = "explore another size, or list the goal under leaves_out in the scenario"
 NOTHING_TO_CHECK = "nothing could fail: expected a property that applies in always, sometimes, may_end, recoverable or eventually"
 
 
@@ -104,11 +104,13 @@ class Violation(NamedTuple):
     refines: tuple[str, ...] = ()
 
 
-class NotShown(Exception):
+class NoCounterexample(Exception):
     """A property is violated, but a limit was reached before a counterexample was reconstructed."""
 
     def __init__(self, broken: Broken, limit: LimitReached) -> None:
-        sentence = f"{broken.property.sentence} Violated after {steps_text(broken.depth)}, without a counterexample: {limit}."
+        sentence = (
+            f"{broken.property.sentence} Violated after {format_step_count(broken.depth)}, without a counterexample: {limit}."
+        )
         super().__init__(sentence)
         self.broken = broken
         self.limit = limit
@@ -136,21 +138,21 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     started = time.perf_counter()
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids])
     model = scenario.model()
-    mapping_files = [spec for spec in how.refines if names_file(spec)]
+    mapping_files = [spec for spec in how.refines if is_file_name(spec)]
     requested_specs = [spec for spec in how.refines if spec not in mapping_files]
-    check_refinement = _judge(scenario.refines, requested_specs, model)
+    check_refinement = _make_refinement_check(scenario.refines, requested_specs, model)
     goals = _list_goals(scenario, requested_specs, model)
-    checkpoint = _checkpoint(scenario, how)
+    checkpoint = _open_checkpoint(scenario, how)
     is_custom = is_own(scenario.system)
-    exploration = _exploration(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
+    exploration = _make_search(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
     # Only the compiled search has tables of local steps, which a checkpoint or the disk cache can restore.
     tables = exploration if isinstance(exploration, Exploration) else None
     resumed = checkpoint is not None and tables is not None and checkpoint.resume(tables)
     keeps_steps = how.keeps_own_steps if is_custom else how.keeps_steps and not (scenario.node and is_program(scenario.node))
-    key = saving.key_of(scenario.code(), *scenario.identity()) if keeps_steps and tables else ""
+    key = saving.compute_cache_key(scenario.code(), *scenario.identity()) if keeps_steps and tables else ""
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
-    findings = Findings(not_judged=coverage.inapplicable(scenario, model))
+    findings = Findings(not_judged=coverage.find_inapplicable(scenario, model))
     is_finished = True
     try:
         violation = _explore(exploration, limits)
@@ -159,24 +161,28 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             with suppress(LimitReached):
                 violation = _explore(Exploration(model, limits, exact=how.exact), limits) or violation
         is_violated = violation is not None
-        lacking = coverage.too_narrow(scenario, exploration, is_violated=is_violated) if _is_exhausted(violation) else None
+        lacking = (
+            coverage.explain_narrow_bounds(scenario, exploration, is_violated=is_violated) if _is_exhausted(violation) else None
+        )
         if violation is None or lacking:
             confirm(model, None)
             _conclude(findings, scenario, exploration, lacking)
-            findings.details |= _observed(name, scenario, exploration, limits)
+            findings.details |= _report_hazards(name, scenario, exploration, limits)
         else:
-            findings.details |= evidence(name, scenario, model, violation)
-            findings.violate(violation.property, message_of(model, violation))
+            findings.details |= save_counterexample(name, scenario, model, violation)
+            findings.violate(violation.property, describe_violation(model, violation))
         check_refinement(findings, exploration, limits)
         for mapping in mapping_files:
-            _compare(findings, name, scenario, exploration, mapping, limits)
+            _check_custom_mapping(findings, name, scenario, exploration, mapping, limits)
         if findings.details.complete:
-            refined = [map_for(spec, model) for spec in specs if spec not in mapping_files and spec in findings.properties]
+            refined = [
+                find_refinement_map(spec, model) for spec in specs if spec not in mapping_files and spec in findings.properties
+            ]
             _check_goals(findings, name, scenario, refined, exploration, limits)
         if findings.verdict is Verdict.HOLDS and not findings.properties:
             findings.verdict = Verdict.UNKNOWN
             findings.message = NOTHING_TO_CHECK
-    except NotShown as violated:
+    except NoCounterexample as violated:
         findings.violate(violated.broken.property.id, str(violated))
         findings.details.steps = violated.broken.depth
         findings.not_judged |= dict.fromkeys(specs, str(violated.limit))
@@ -186,7 +192,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             findings.verdict = Verdict.UNKNOWN
             findings.message = _describe_limit(limit, findings, exploration)
             # The hazards found so far are at a small depth, so their paths are reconstructed without a limit.
-            findings.details |= _observed(name, scenario, exploration, Limits())
+            findings.details |= _report_hazards(name, scenario, exploration, Limits())
             is_finished = False
         else:
             findings.not_judged |= dict.fromkeys(specs, str(limit))
@@ -196,12 +202,12 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     seconds = tables.learning_s if tables else 0.0
     if key and tables and computed > recalled:
         known_steps.keep(key, tables.steps)
-    as_pinned = scenario.pinned() in (None, exploration.statistics.distinct)
+    as_pinned = scenario.get_pinned_count() in (None, exploration.statistics.distinct)
     as_expected = (
         as_pinned and scenario.expects(findings.verdict, findings.broken) and findings.not_judged.keys().isdisjoint(specs)
     )
-    findings.details.bounds = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
-    findings.details |= _figures(exploration) | ExplorationDetails(
+    findings.details.bounds = coverage.describe_bounds(scenario, model, coverage.count_dropped_steps(exploration))
+    findings.details |= _collect_statistics(exploration) | ExplorationDetails(
         resumed=resumed,
         local_steps=computed - recalled,
         local_step_seconds=round(seconds, 3),
@@ -211,7 +217,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     )
     if release := scenario.find_release():
         findings.details.release = release.label
-    return findings.result(name, [*coverage.property_ids(model), *specs, *goals], time.perf_counter() - started)
+    return findings.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)
 
 
 def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> list[str]:
@@ -219,11 +225,13 @@ def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> l
     goals: list[str] = []
     for spec in dict.fromkeys((*scenario.refines, *requested)):
         with suppress(InvalidInput):  # The result says why the specification does not apply.
-            goals += list_theorems(map_for(spec, model))
+            goals += list_theorems(find_refinement_map(spec, model))
     for field, ids in ("forbid", scenario.forbid), ("leaves_out", scenario.leaves_out):
         for id_ in filter(is_goal, ids):
             if id_ not in goals:
-                problem = unknown_value(id_, goals) if goals else f"expected the goal of a specification in refines, got {id_}"
+                problem = (
+                    explain_unknown_value(id_, goals) if goals else f"expected the goal of a specification in refines, got {id_}"
+                )
                 raise InvalidInput(field, None, problem)
     return goals
 
@@ -239,11 +247,11 @@ def _is_exhausted(violation: Violation | None) -> bool:
     return violation is None or violation.needs_all_steps
 
 
-def _checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
+def _open_checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
     """Open the checkpoint, which is valid for the same search of the same program only."""
     if how.checkpoint is None:
         return None
-    key = saving.key_of([*scenario.code(), *ENGINE.rglob("*.py")], *scenario.identity())
+    key = saving.compute_cache_key([*scenario.code(), *ENGINE.rglob("*.py")], *scenario.identity())
     return Checkpoint(
         how.checkpoint,
         f"{key} {how.exact} {sorted(scenario.leaves_out)} {''.join(sorted(scenario.forbid))}",
@@ -251,25 +259,25 @@ def _checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
     )
 
 
-def _exploration(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
+def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
     if model.symmetry is not None and (how.exact or model.eventually):
         reason = "whole states are kept" if how.exact else "fair runs are looked for"
         raise InvalidInput(name, None, f"expected no symmetry, as {reason} among all states: set symmetry=false")
 
-    def level_is_done(exploration: Exploration) -> None:
+    def finish_level(exploration: Exploration) -> None:
         if checkpoint is not None:
-            checkpoint.level_is_done(exploration)
+            checkpoint.save_if_due(exploration)
         if how.progress is not None:
             how.progress(exploration)
 
     if model.is_whole and checkpoint is None and how.cluster is None:
         return WholeExploration(model, limits, how.progress)
     if how.cluster is None:
-        return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=level_is_done)
+        return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=finish_level)
     if model.recoverable or model.eventually:
         raise InvalidInput("--ray", None, f"expected no liveness, which needs all states on one machine, got {name}")
     cluster = how.cluster
-    return DistributedExploration(model, limits, cluster.gather, cluster.size, processes=how.threads, progress=level_is_done)
+    return DistributedExploration(model, limits, cluster.gather, cluster.size, processes=how.threads, progress=finish_level)
 
 
 def _explore(exploration: Search, limits: Limits) -> Violation | None:
@@ -281,17 +289,17 @@ def _explore(exploration: Search, limits: Limits) -> Violation | None:
         return Violation(broken.property.id, broken.property.sentence, broken.lasso.way, broken.lasso.loop, False, True)
     except Broken as broken:
         if isinstance(exploration, WholeExploration):
-            return Violation(broken.property.id, broken.property.sentence, exploration.way_to(broken.state), [], True)
+            return Violation(broken.property.id, broken.property.sentence, exploration.find_path_to(broken.state), [], True)
         numbered = exploration.stored is not None
         try:
             violated, way = (broken.property, way_to(exploration, broken.state)) if numbered else shortest(model, limits)
         except LimitReached as limit:
-            raise NotShown(broken, limit) from None
+            raise NoCounterexample(broken, limit) from None
         return Violation(violated.id, violated.sentence, way, [], violated in model.always)
     return None
 
 
-def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> ExplorationDetails:
+def _report_hazards(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> ExplorationDetails:
     """List each hazard of the model, with a shortest path and its Run if the search has reached it."""
     model = exploration.model
     hazards = []
@@ -302,11 +310,11 @@ def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits
         if situation.id in exploration.witnessed:
             alone = replace(model, always=(situation,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
             way = (
-                exploration.way_to_witness(situation.id)
+                exploration.find_path_to_witness(situation.id)
                 if isinstance(exploration, WholeExploration)
                 else shortest(alone, limits)[1]
             )
-            path = _kept(name, f"-{situation.id}", msgspec.structs.replace(scenario, forbid=[situation.id]), model, way)
+            path = _write_run(name, f"-{situation.id}", msgspec.structs.replace(scenario, forbid=[situation.id]), model, way)
             hazard.sentence = situation.sentence
             _attach_run(hazard, name, scenario, model, way, path)
         hazards.append(hazard)
@@ -315,10 +323,10 @@ def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits
 
 def _attach_run(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, way: Way, path: Path) -> None:
     """Mark a hazard as reached by these steps, whose Run is at `path`."""
-    hazard.steps = recorded.sentences(model, way)
+    hazard.steps = recorded.describe_steps(model, way)
     hazard.run = str(path)
-    hazard.replay = _replay(name, scenario, path)
-    if last := _place(model, way):
+    hazard.replay = _format_replay_command(name, scenario, path)
+    if last := _locate_last_step(model, way):
         hazard.actor = last.actor
         hazard.step = last.step
         hazard.line = last.line
@@ -340,8 +348,8 @@ def _conclude(findings: Findings, scenario: Scenario, exploration: Search, lacki
         findings.verdict = Verdict.UNKNOWN
         findings.message = lacking
         return
-    findings.properties, findings.not_judged = coverage.checked(scenario, exploration)
-    pinned = scenario.pinned()
+    findings.properties, findings.not_judged = coverage.collect_verdicts(scenario, exploration)
+    pinned = scenario.get_pinned_count()
     distinct = exploration.statistics.distinct
     missed = [id_ for id_, verdict in findings.properties.items() if verdict is Verdict.VIOLATED]
     if pinned not in (None, distinct):
@@ -354,7 +362,9 @@ def _conclude(findings: Findings, scenario: Scenario, exploration: Search, lacki
         findings.message = f"expected a violation of {scenario.property or 'a property'}, found none"
 
 
-def _judge(own: Iterable[str], requested: Iterable[str], model: Model) -> Callable[[Findings, Search, Limits], None]:
+def _make_refinement_check(
+    own: Iterable[str], requested: Iterable[str], model: Model
+) -> Callable[[Findings, Search, Limits], None]:
     """Make the function that checks the explored steps against specifications: the scenario's `own`, and the `requested` ones.
 
     A specification that does not apply to the model is reported as not checked. If all else holds, a requested one raises
@@ -362,22 +372,22 @@ def _judge(own: Iterable[str], requested: Iterable[str], model: Model) -> Callab
     """
     # This rejects a specification that does not apply before the search starts.
     for name in requested:
-        map_for(name, model)
+        find_refinement_map(name, model)
 
-    def judge(findings: Findings, exploration: Search, limits: Limits) -> None:
+    def check(findings: Findings, exploration: Search, limits: Limits) -> None:
         sentences: list[str] = []
         refines: dict[str, RefinementCounts] = {}
         for name in dict.fromkeys((*own, *requested)):
             try:
-                refined = refine(map_for(name, model), model, exploration.taken_steps(), limits)
+                refined = refine(find_refinement_map(name, model), model, exploration.taken_steps(), limits)
             except InvalidInput as problem:
                 if findings.verdict is Verdict.HOLDS and name in requested:
                     raise
                 findings.not_judged[name] = str(problem)
                 continue
-            refines[name] = refined.details()
+            refines[name] = refined.make_details()
             if refined.refused:
-                lines = refined.described(model)
+                lines = refined.describe_rejection(model)
                 sentences += [f"{len(refined.refused)} local steps are no steps of {name}: {lines[-1]}.", *lines]
                 findings.properties[name] = Verdict.VIOLATED
             elif findings.details.complete and findings.verdict is not Verdict.UNKNOWN:
@@ -390,10 +400,10 @@ def _judge(own: Iterable[str], requested: Iterable[str], model: Model) -> Callab
             findings.message = sentences[0]
             findings.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
 
-    return judge
+    return check
 
 
-def _compare(findings: Findings, name: str, scenario: Scenario, search: Search, file: str, limits: Limits) -> None:
+def _check_custom_mapping(findings: Findings, name: str, scenario: Scenario, search: Search, file: str, limits: Limits) -> None:
     """Check a model that holds so far against the specification of a user's mapping."""
     if findings.verdict is not Verdict.HOLDS:
         return
@@ -403,13 +413,13 @@ def _compare(findings: Findings, name: str, scenario: Scenario, search: Search, 
         if not compared.problem:
             _check_goals(findings, name, scenario, [mapping], search, limits)
     spec = mapping.specification.name
-    findings.details.refines = (findings.details.refines or {}) | {file: compared.details()}
+    findings.details.refines = (findings.details.refines or {}) | {file: compared.make_details()}
     if compared.problem:
-        findings.details |= evidence(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
+        findings.details |= save_counterexample(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
         findings.details.replay = UNSET  # a replay has no mapping, so it would not find this
         findings.verdict = Verdict.VIOLATED
         findings.broken = NOT_REFINED
-        findings.message = f"The model departs from {spec} after {steps_text(len(compared.way))}: {compared.problem}."
+        findings.message = f"The model departs from {spec} after {format_step_count(len(compared.way))}: {compared.problem}."
         findings.properties[file] = Verdict.VIOLATED
     elif any(compared.actions.values()):
         findings.properties[file] = Verdict.HOLDS
@@ -443,7 +453,7 @@ def _check_goals(
                 findings.not_judged[id_] = unchecked
                 if is_open and findings.verdict is Verdict.HOLDS:
                     findings.verdict = Verdict.UNKNOWN
-                    findings.message = f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
+                    findings.message = f"{id_} was not checked, as {unchecked}: {UNCHECKED_GOAL_HINT}"
             elif hazard is not None:
                 findings.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
                 entry = ExploredHazard(id_, f"No explored run misses this goal: {theorem.sentence}")
@@ -457,11 +467,11 @@ def _check_goals(
                 # An earlier goal has already supplied the verdict and the counterexample.
                 findings.properties[id_] = Verdict.VIOLATED
             else:
-                findings.details |= evidence(name, scenario, search.model, violation)
+                findings.details |= save_counterexample(name, scenario, search.model, violation)
                 if isinstance(mapping, StateMapping):
                     findings.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
                 ending = "a fair loop follows" if violation.loop else "no step has to follow"
-                findings.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(violation.way))}: {ending}.")
+                findings.violate(id_, f"{theorem.sentence} Violated after {format_step_count(len(violation.way))}: {ending}.")
 
 
 def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Model) -> str | None:
@@ -473,12 +483,12 @@ def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Mod
 def _attach_missed_goal(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, missed: Violation) -> None:
     """Mark a hazard as reached by a run that misses a goal."""
     way = [*missed.way, *missed.loop]
-    path = _kept(name, f"-{missed.property}", scenario, model, way, missed.refines)
+    path = _write_run(name, f"-{missed.property}", scenario, model, way, missed.refines)
     hazard.sentence = f"Kubernetes does not guarantee this: {missed.sentence}"
     _attach_run(hazard, name, scenario, model, way, path)
 
 
-def _figures(exploration: Search) -> ExplorationDetails:
+def _collect_statistics(exploration: Search) -> ExplorationDetails:
     statistics = exploration.statistics
     events, labels = exploration.coverage()
     labels = Counter({label: count for label, count in labels.items() if label not in exploration.model.bounds})
@@ -493,30 +503,30 @@ def _figures(exploration: Search) -> ExplorationDetails:
         witnessed=exploration.witnessed,
         events=dict(events),
         labels=dict(labels),
-        never=_never(events) + _never(labels),
+        never=_list_never_taken(events) + _list_never_taken(labels),
         collision_probability=exploration.collision_probability(),
     )
 
 
-def _never(counts: Counter[str]) -> list[str]:
+def _list_never_taken(counts: Counter[str]) -> list[str]:
     return sorted(name for name, count in counts.items() if not count)
 
 
 # ---- the counterexample
 
 
-def message_of(model: Model, violation: Violation) -> str:
+def describe_violation(model: Model, violation: Violation) -> str:
     """Return what should hold, after how many steps it does not, and for which objects if the model names them."""
-    narration = recorded.narrated(model, violation.way)
+    narration = recorded.narrate_path(model, violation.way)
     conflict = f": {narration[-1].conflict}" if narration and narration[-1].conflict else ""
-    return f"{violation.sentence} Violated after {steps_text(len(violation.way))}{conflict}."
+    return f"{violation.sentence} Violated after {format_step_count(len(violation.way))}{conflict}."
 
 
-def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) -> ExplorationDetails:
+def save_counterexample(name: str, scenario: Scenario, model: Model, violation: Violation) -> ExplorationDetails:
     """Keep the path as a Run, which the trace checker must reject if a safety property is violated, and accept otherwise."""
     way = [*violation.way, *violation.loop]
     confirm(model, way)
-    path = _kept(name, "", scenario, model, way, violation.refines)
+    path = _write_run(name, "", scenario, model, way, violation.refines)
     if model.record is not None:
         wanted = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
         checked = check_file(str(path), "run", Limits())
@@ -528,32 +538,32 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
         loop=len(violation.loop) or UNSET,
         needs_all_steps=violation.needs_all_steps or UNSET,
         counterexample=str(path),
-        replay=_replay(name, scenario, path),
-        evidence=[Evidence(str(path), None, sentence) for sentence in recorded.sentences(model, way)],
-        at=_place(model, violation.way) or UNSET,
+        replay=_format_replay_command(name, scenario, path),
+        evidence=[Evidence(str(path), None, sentence) for sentence in recorded.describe_steps(model, way)],
+        at=_locate_last_step(model, violation.way) or UNSET,
         prevention=model.preventions.get(violation.property, UNSET),
     )
 
 
-def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:
+def _write_run(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:
     """Write a path as a Run in a new temporary folder."""
     path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{Path(name).stem}{suffix}.ndjson"
-    with replacing(str(path)) as file:
+    with write_atomically(str(path)) as file:
         recorded.write(file, f"kubeproof explore {name}", scenario, model, way, refines)
     return path
 
 
-def _place(model: Model, way: Way) -> LastStep | None:
+def _locate_last_step(model: Model, way: Way) -> LastStep | None:
     """Return the actor, the number and the line in the Run of the last step, if each step is narrated and is one line."""
-    narration = recorded.narrated(model, way) if model.record is None else ()
+    narration = recorded.narrate_path(model, way) if model.record is None else ()
     return LastStep(narration[-1].actor, step=len(way), line=len(way) + 1) if narration else None
 
 
-def _replay(name: str, scenario: Scenario, path: Path) -> str:
-    return shlex.join(["kubeproof", "replay", str(path), *_needed(name, scenario)])
+def _format_replay_command(name: str, scenario: Scenario, path: Path) -> str:
+    return shlex.join(["kubeproof", "replay", str(path), *_list_replay_options(name, scenario)])
 
 
-def _needed(name: str, scenario: Scenario) -> tuple[str, ...]:
+def _list_replay_options(name: str, scenario: Scenario) -> tuple[str, ...]:
     """Return the options without which the Run cannot be replayed."""
     node = () if scenario.node is None else ("--node", scenario.node)
     return (*node, "--model", name) if is_own(scenario.system) else node

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore
@@ -56,7 +56,7 @@ class Table:
         forbids = tuple([translate_id(id_, HAZARDS) for id_ in how.forbids])
         for hazard in forbids:
             if hazard not in HAZARDS:
-                raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
+                raise InvalidInput("--forbid", None, explain_unknown_value(hazard, HAZARDS))
         self.name = name
         self.release = read_release(scenario.release)
         self.settings = settings

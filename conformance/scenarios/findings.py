@@ -34,7 +34,7 @@ class Findings:
         self.message = message
         self.properties[id_] = Verdict.VIOLATED
 
-    def result(self, name: str, ids: Iterable[str], seconds: float) -> Result:
+    def make_result(self, name: str, ids: Iterable[str], seconds: float) -> Result:
         """Make the result. Those of the properties `ids` that have no verdict are listed as not checked."""
         cause = self.message if self.broken is None else f"{self.broken} is violated"
         lacking = dict.fromkeys(ids, f"{ENDED_EARLY}: {cause}") | self.not_judged

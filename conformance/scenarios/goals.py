@@ -14,13 +14,13 @@ from kubeproof.conformance.explore.distributed.search import DistributedExplorat
 from kubeproof.conformance.explore.explored_graph import ExploredGraph, number_states
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.graph import Way
-from kubeproof.conformance.explore.numbering import renamings
+from kubeproof.conformance.explore.numbering import list_permutations
 from kubeproof.conformance.explore.state_graph import StateGraph
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.refinement.goals import UNDETERMINED, Outcome, check_goals, list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.coverage import Search
 
@@ -46,11 +46,11 @@ def check_theorems(mappings: Sequence[AnyMapping], search: Search, limits: Limit
             outcomes |= dict.fromkeys(theorems, Outcome(unchecked=TOO_LARGE, is_open=True))
             applicable.append(mapping)
     # The search has counted one state for all that are symmetric, and fairness tells these apart.
-    states = search.statistics.distinct * len(renamings(model))
+    states = search.statistics.distinct * len(list_permutations(model))
     if not applicable or states > STATES_MAX:
         return outcomes
     has_whole_states = any(isinstance(mapping, StateMapping) for mapping in applicable)
-    with without_collector():
+    with pause_collector():
         if isinstance(search, Exploration) and states > PLAIN_STATES_MAX and not has_whole_states:
             return outcomes | _check_explored(applicable, search, limits)
         graph = StateGraph(model, limits, () if model.is_whole else search.taken_steps())

@@ -16,7 +16,7 @@ from fractions import Fraction
 from itertools import product
 from typing import Any
 
-from kubeproof.conformance.explore.own_file import File, shortened
+from kubeproof.conformance.explore.own_file import File, shorten_value
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.proofs.custom_file import SpecificationFile, choose_specification, split_name
 from kubeproof.conformance.refinement.whole import StateMapping
@@ -35,13 +35,13 @@ def import_mapping(name: str) -> Iterator[StateMapping]:
     """Import the function, and the one specification that its file declares or imports. Mistakes are InvalidInput."""
     path, chosen = split_name(name)
     file = File(path, MODULE)
-    with redirect_stdout(sys.stderr), file.imported() as module:
+    with redirect_stdout(sys.stderr), file.import_temporarily() as module:
         function = vars(module).get(chosen or DEFAULT_NAME)
         code = getattr(function, "__code__", None)
         if function is None or code is None:
-            raise file.wrong(f"expected a function {chosen or DEFAULT_NAME}(components, messages)", line=1)
+            raise file.make_error(f"expected a function {chosen or DEFAULT_NAME}(components, messages)", line=1)
         if code.co_argcount - len(function.__defaults__ or ()) != 2:
-            raise file.wrong(f"{code.co_name}: expected the parameters components and messages", line=code.co_firstlineno)
+            raise file.make_error(f"{code.co_name}: expected the parameters components and messages", line=code.co_firstlineno)
         spec = choose_specification(file, vars(module), None)
         try:
             require_well_formed(spec)
@@ -49,7 +49,7 @@ def import_mapping(name: str) -> Iterator[StateMapping]:
             raise SpecificationFile(file, vars(module), spec).explain(mistake) from None
 
         def reject(problem: str) -> InvalidInput:
-            return file.wrong(f"{code.co_name}: {problem}", line=code.co_firstlineno)
+            return file.make_error(f"{code.co_name}: {problem}", line=code.co_firstlineno)
 
         def abstract(state: GlobalState) -> Structure:
             return _Reader(spec, reject).read(function(state.locals, tuple(sent.message for sent in state.messages)))
@@ -68,7 +68,9 @@ class _Reader:
     def read(self, given: object) -> Structure:
         """Return the state that the dict describes."""
         if not isinstance(given, Mapping):
-            raise self._reject(f"expected a dict with each sort and symbol of {self._spec.name}, got {shortened(repr(given))}")
+            raise self._reject(
+                f"expected a dict with each sort and symbol of {self._spec.name}, got {shorten_value(repr(given))}"
+            )
         # `constant` returns a term, which stands for its symbol.
         values = {key.symbol if isinstance(key, Apply) else key: value for key, value in given.items()}
         sorts = [sort for sort in self._spec.sorts if sort is not Real]
@@ -88,7 +90,7 @@ class _Reader:
         kinds = {type(element) for element in elements}
         if kinds != {int} and (sort.ordered or kinds != {str}):
             expected = "integers" if sort.ordered else "integers or strings"
-            raise self._reject(f"{sort.__name__}: expected one or more {expected}, got {shortened(repr(given))}")
+            raise self._reject(f"{sort.__name__}: expected one or more {expected}, got {shorten_value(repr(given))}")
         return tuple(sorted(set(elements)))
 
     def _read_tuples(self, relation: Relation, given: object) -> set[tuple[Any, ...]]:
@@ -96,14 +98,14 @@ class _Reader:
             return {()} if given else set()
         if not relation.sorts or not isinstance(given, Iterable) or isinstance(given, Mapping | str):
             expected = "a set of those for which it holds" if relation.sorts else "a bool"
-            raise self._reject(f"{relation.name}: expected {expected}, got {shortened(repr(given))}")
+            raise self._reject(f"{relation.name}: expected {expected}, got {shorten_value(repr(given))}")
         return {self._read_arguments(relation, arguments) for arguments in given}
 
     def _read_values(self, function: Function, given: object) -> dict[tuple[Any, ...], Any]:
         if not function.sorts:
             return {(): self._read_element(function, function.result, given)}
         if not isinstance(given, Mapping):
-            raise self._reject(f"{function.name}: expected a dict from arguments to values, got {shortened(repr(given))}")
+            raise self._reject(f"{function.name}: expected a dict from arguments to values, got {shorten_value(repr(given))}")
         values = {
             self._read_arguments(function, at): self._read_element(function, function.result, value)
             for at, value in given.items()
@@ -116,7 +118,7 @@ class _Reader:
     def _read_arguments(self, symbol: Symbol, given: object) -> tuple[Any, ...]:
         arguments = given if isinstance(given, tuple) else (given,)
         if len(arguments) != len(symbol.sorts):
-            raise self._reject(f"{symbol.name}: expected arguments ({symbol.signature()}), got {shortened(repr(given))}")
+            raise self._reject(f"{symbol.name}: expected arguments ({symbol.signature()}), got {shorten_value(repr(given))}")
         return tuple(self._read_element(symbol, sort, argument) for sort, argument in zip(symbol.sorts, arguments, strict=True))
 
     def _read_element(self, symbol: Symbol, sort: Sort, given: object) -> Hashable:
@@ -124,5 +126,5 @@ class _Reader:
         if sort is Real and isinstance(given, int if is_whole else int | Fraction):
             return Fraction(given)
         if sort is Real or given not in self._universes[sort]:
-            raise self._reject(f"{symbol.name}: expected an element of {sort.__name__}, got {shortened(repr(given))}")
+            raise self._reject(f"{symbol.name}: expected an element of {sort.__name__}, got {shorten_value(repr(given))}")
         return given

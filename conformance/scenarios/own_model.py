@@ -20,10 +20,10 @@ from kubeproof.conformance.explore.own_file import MODULE, File
 from kubeproof.conformance.explore.system import (
     Model,
 )
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.scenarios.own_system import checking
-from kubeproof.conformance.scenarios.scenario import Scenario, checked
+from kubeproof.conformance.scenarios.own_system import add_model_checks
+from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 
 DEFAULT_NAME = "model"
 
@@ -51,7 +51,7 @@ class OwnModel(NamedTuple):
     file: File
     build: Callable[..., Model]
 
-    def scenario(
+    def make_scenario(
         self,
         size: Mapping[str, int] = {},
         options: Mapping[str, bool | str] = {},
@@ -62,8 +62,8 @@ class OwnModel(NamedTuple):
         called = f"{self.file.path.name}:{self.function}"
         if system is not None and system.partition(":")[2] != self.function:
             raise InvalidInput("--model", None, f"expected the model of the Run, {system}, got {called}")
-        own = OwnScenario(called, Verdict.HOLDS, dict(size), dict(options), build=self.build, files=self.file.modules)
-        return checked(self.path, own, settings)
+        own = OwnScenario(called, Verdict.HOLDS, dict(size), dict(options), build=self.build, files=self.file.list_source_files)
+        return validate_scenario(self.path, own, settings)
 
 
 def is_own(system: str) -> bool:
@@ -72,18 +72,18 @@ def is_own(system: str) -> bool:
 
 
 @contextmanager
-def imported(name: str) -> Iterator[OwnModel]:
+def import_model(name: str) -> Iterator[OwnModel]:
     """Import FILE.py[:NAME], which stays imported while the context lasts.
 
     Errors in the file are InvalidInput with the line. Its output goes to standard error: standard output is for results.
     """
-    path, function = _parts(name)
+    path, function = _split_argument(name)
     file = File(Path(path))
-    with redirect_stdout(sys.stderr), file.imported() as module:
-        yield OwnModel(path, function, file, checking(file, function, _function(path, module, function)))
+    with redirect_stdout(sys.stderr), file.import_temporarily() as module:
+        yield OwnModel(path, function, file, add_model_checks(file, function, _find_function(path, module, function)))
 
 
-def _parts(name: str) -> tuple[str, str]:
+def _split_argument(name: str) -> tuple[str, str]:
     """Split the argument into the file and the function."""
     if name.endswith(".py"):
         return name, DEFAULT_NAME
@@ -93,12 +93,12 @@ def _parts(name: str) -> tuple[str, str]:
     return path, function
 
 
-def _function(path: str, module: ModuleType, name: str) -> Callable[..., Model]:
+def _find_function(path: str, module: ModuleType, name: str) -> Callable[..., Model]:
     """Return the function of this name. All its arguments must have defaults."""
     found = vars(module).get(name)
     if not callable(found):
         defined = [key for key, value in vars(module).items() if getattr(value, "__module__", None) == MODULE]
-        raise InvalidInput(path, None, f"expected a function {name}, which returns a Model{similar(name, defined)}")
+        raise InvalidInput(path, None, f"expected a function {name}, which returns a Model{suggest_similar(name, defined)}")
     line = getattr(getattr(found, "__code__", None), "co_firstlineno", None)
     for key, parameter in signature(found).parameters.items():
         if parameter.default is parameter.empty and parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):

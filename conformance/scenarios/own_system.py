@@ -15,33 +15,33 @@ from functools import wraps
 from numbers import Integral
 from typing import Any
 
-from kubeproof.conformance.explore.own_file import File, shortened
-from kubeproof.conformance.explore.plain import same
+from kubeproof.conformance.explore.own_file import File, shorten_value
+from kubeproof.conformance.explore.plain import is_same_value
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step, System
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.own_fields import first_problem
+from kubeproof.conformance.scenarios.own_fields import find_first_problem
 
 
-def checking(file: File, name: str, build: Callable[..., Model]) -> Callable[..., Model]:
+def add_model_checks(file: File, name: str, build: Callable[..., Model]) -> Callable[..., Model]:
     """Wrap a user's function so that its models are validated. The wrapper raises InvalidInput for a wrong one."""
 
     @wraps(build)
     def build_checked(**arguments: Any) -> Model:
         model = build(**arguments)
         if not isinstance(model, Model):
-            raise file.wrong(f"{name}: expected a Model, got {shortened(repr(model))}")
-        if problem := first_problem(model):
-            raise file.wrong(f"{name}: {problem}")
+            raise file.make_error(f"{name}: expected a Model, got {shorten_value(repr(model))}")
+        if problem := find_first_problem(model):
+            raise file.make_error(f"{name}: {problem}")
         if type(model.system).__module__.startswith("kubeproof."):
             return model
-        system = Checked(model.system, tuple(model.component_names), file)
+        system = CheckedSystem(model.system, tuple(model.component_names), file)
         return replace(model, system=system, record=None)  # no trace checker supports the system's own events
 
     return build_checked
 
 
 @dataclass(frozen=True, slots=True)
-class Checked:
+class CheckedSystem:
     """The user's system. A wrong return value or an exception becomes InvalidInput, which names the component and the event.
 
     Each step is taken twice, and each state and message is copied once. This detects systems that are random, change a state in
@@ -54,11 +54,11 @@ class Checked:
 
     def initial(self) -> Sequence[Local]:
         """Return the first state of each component."""
-        with self._at("initial"):
+        with self._explain_errors("initial"):
             states = tuple(self.system.initial())
             again = tuple(self.system.initial())
         if len(states) != len(self.names):
-            raise self._wrong("initial", f"expected a state for each of the {len(self.names)} component_names, got {len(states)}")
+            raise self._make_error("initial", f"expected a state for each of the {len(self.names)} names, got {len(states)}")
         for name, state in zip(self.names, states, strict=True):
             self._require_value(f"initial: {name}", "a state", state)
         self._require_same("initial", "states", states, again)
@@ -67,12 +67,12 @@ class Checked:
     def events(self, component: int, state: Local) -> Iterable[Event]:
         """Return the events that the component offers."""
         where = f"{self.names[component]}, events"
-        with self._at(where):
+        with self._explain_errors(where):
             events = tuple(self.system.events(component, state))
             again = tuple(self.system.events(component, state))
         for event in events:
             if not isinstance(event, Event):
-                raise self._wrong(where, f"expected an Event, got {shortened(repr(event))}")
+                raise self._make_error(where, f"expected an Event, got {shorten_value(repr(event))}")
             self._require_value(where, "an event", event)
         self._require_same(where, "events", events, again)
         return events
@@ -84,37 +84,43 @@ class Checked:
 
     def receive(self, component: int, state: Local, message: Message) -> Step | None:
         """Return the step of a message."""
-        where = f"{self.names[component]}, receive {shortened(message.body)}"
+        where = f"{self.names[component]}, receive {shorten_value(message.body)}"
         return self._step(where, state, lambda: self.system.receive(component, state, message))
 
     def _step(self, where: str, state: Local, take: Callable[[], Step | None]) -> Step | None:
         before = hash(state)
-        with self._at(where):
+        with self._explain_errors(where):
             step = take()
             again = take()
         if hash(state) != before:
-            raise self._wrong(where, "expected a new state, the given one was changed")
+            raise self._make_error(where, "expected a new state, the given one was changed")
         if step is None and again is None:
             return None
         if not isinstance(step, Step):
-            raise self._wrong(where, f"expected a Step or None, got {shortened(repr(step))}")
+            raise self._make_error(where, f"expected a Step or None, got {shorten_value(repr(step))}")
         if not isinstance(step.sends, tuple) or not all(isinstance(message, Message) for message in step.sends):
-            raise self._wrong(where, f"expected a tuple of Message in sends, as in (Message(...),), got {shortened(step.sends)}")
+            raise self._make_error(
+                where, f"expected a tuple of Message in sends, as in (Message(...),), got {shorten_value(step.sends)}"
+            )
         for message in step.sends:
             if not isinstance(message.to, Integral) or message.to not in range(len(self.names)):
-                raise self._wrong(where, f"expected a message to a component from 0 to {len(self.names) - 1}, got {message.to}")
+                raise self._make_error(
+                    where, f"expected a message to a component from 0 to {len(self.names) - 1}, got {message.to}"
+                )
             self._require_value(where, "a message", message)
         self._require_value(where, "a state", step.state)
         if isinstance(step.labels, str):
-            raise self._wrong(where, f"expected a tuple in labels, as in ({step.labels!r},), got a string")
+            raise self._make_error(where, f"expected a tuple in labels, as in ({step.labels!r},), got a string")
         if not all(other in range(len(self.names)) for other in step.cuts):
-            raise self._wrong(where, f"expected components from 0 to {len(self.names) - 1} in cuts, got {step.cuts}")
+            raise self._make_error(where, f"expected components from 0 to {len(self.names) - 1} in cuts, got {step.cuts}")
         self._require_same(where, "step", step, again)
         return step
 
     def _require_same(self, where: str, what: str, first: Hashable, again: Hashable) -> None:
-        if not same(first, again):
-            raise self._wrong(where, f"expected the same {what} each time, got {shortened(first)}, then {shortened(again)}")
+        if not is_same_value(first, again):
+            raise self._make_error(
+                where, f"expected the same {what} each time, got {shorten_value(first)}, then {shorten_value(again)}"
+            )
 
     def _require_value(self, where: str, what: str, value: object) -> None:
         """Check a value: it is sent between processes and looked up, so it must be hashable, and equal to its copy."""
@@ -122,17 +128,21 @@ class Checked:
             hash(value)
             is_value = pickle.loads(pickle.dumps(value)) == value
         except (TypeError, AttributeError, pickle.PicklingError) as error:
-            raise self._wrong(where, f"expected {what} that is hashable and can be pickled: {shortened(error)}") from error
+            raise self._make_error(
+                where, f"expected {what} that is hashable and can be pickled: {shorten_value(error)}"
+            ) from error
         if not is_value:
-            raise self._wrong(where, f"expected {what} that is equal to its copy, as a NamedTuple is, got {shortened(value)}")
+            raise self._make_error(
+                where, f"expected {what} that is equal to its copy, as a NamedTuple is, got {shorten_value(value)}"
+            )
 
     @contextmanager
-    def _at(self, where: str) -> Iterator[None]:
+    def _explain_errors(self, where: str) -> Iterator[None]:
         """Explain exceptions in the process that raises them: sending them to another process loses their line numbers."""
         try:
             yield
         except (Exception, SystemExit) as error:
-            raise self.file.explained(error, where) from error
+            raise self.file.explain_error(error, where) from error
 
-    def _wrong(self, where: str, problem: str) -> InvalidInput:
-        return self.file.wrong(f"{where}: {problem}")
+    def _make_error(self, where: str, problem: str) -> InvalidInput:
+        return self.file.make_error(f"{where}: {problem}")

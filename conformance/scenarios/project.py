@@ -88,10 +88,10 @@ class Subject(NamedTuple):
 def read_project(folder: Path) -> Project | None:
     """Return the configuration in a folder, or None if there is none. Raises InvalidInput."""
     own = _read_toml(folder / OWN_FILE)
-    tools = _table(_read_toml(folder / FILE))
+    tools = _get_tool_table(_read_toml(folder / FILE))
     if own is not None and tools is not None:
         raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
-    table = tools if own is None else _table(own) or own
+    table = tools if own is None else _get_tool_table(own) or own
     if table is None:
         return None
     try:
@@ -100,7 +100,7 @@ def read_project(folder: Path) -> Project | None:
     except InvalidKey as error:
         path = folder / (FILE if own is None else OWN_FILE)
         heading = () if table is own else ("tool", "kubeproof")
-        raise InvalidInput(str(path), find_line(_text(path), (*heading, *error.keys)), error.describe()) from None
+        raise InvalidInput(str(path), find_line(_read_text(path), (*heading, *error.keys)), error.describe()) from None
     return project
 
 
@@ -121,82 +121,82 @@ def find_configuration(folder: Path) -> Path | None:
     if (folder / OWN_FILE).is_file():
         return folder / OWN_FILE
     with suppress(InvalidInput):
-        if _table(_read_toml(folder / FILE)) is not None:
+        if _get_tool_table(_read_toml(folder / FILE)) is not None:
             return folder / FILE
     return None
 
 
-def name_of(folder: Path) -> str:
+def name_configuration(folder: Path) -> str:
     """Return what messages call the configuration in a folder."""
     return str(folder / OWN_FILE) if (folder / OWN_FILE).is_file() else f"{folder / FILE}: {TABLE}"
 
 
 def _read_toml(path: Path) -> dict[str, Any] | None:
     try:
-        return tomllib.loads(_text(path)) if path.is_file() else None
+        return tomllib.loads(_read_text(path)) if path.is_file() else None
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
         raise InvalidInput(str(path), None, f"not valid TOML: {error}") from None
     except RecursionError:
         raise InvalidInput(str(path), None, "not valid TOML: its values are nested too deeply") from None
 
 
-def _text(path: Path) -> str:
+def _read_text(path: Path) -> str:
     return read_small(path, BYTES_MAX).decode("utf-8-sig")
 
 
-def _table(value: dict[str, Any] | None) -> Any:
+def _get_tool_table(value: dict[str, Any] | None) -> Any:
     tools = (value or {}).get("tool")
     return tools.get("kubeproof") if isinstance(tools, dict) else None
 
 
-def expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
+def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
     """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
-    from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
 
     if (project := read_project(folder)) is None:
         return (), []
     path = folder / (OWN_FILE if (folder / OWN_FILE).is_file() else FILE)
-    lines = _text(path).split("\n")
+    lines = _read_text(path).split("\n")
 
-    def line_with(pattern: str) -> int | None:  # tomllib tells no positions
+    def find_pattern(pattern: str) -> int | None:  # tomllib tells no positions
         return next((number for number, line in enumerate(lines, 1) if re.match(rf"[^#]*{pattern}", line)), None)
 
-    def line_of(name: str = "invariants", *_: str) -> int | None:
-        return line_with(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
+    def find_key(name: str = "invariants", *_: str) -> int | None:
+        return find_pattern(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
 
-    accepted = [configured(entry, str(path), line_with(re.escape(entry.reason[:40]))) for entry in project.accept]
-    return read_invariants(project.invariants, str(path), line_of), accepted
+    accepted = [parse_configured(entry, str(path), find_pattern(re.escape(entry.reason[:40]))) for entry in project.accept]
+    return read_invariants(project.invariants, str(path), find_key), accepted
 
 
-def manifests_of(project: Project, folder: Path, release: Release | None = None) -> Iterator[Settings]:
+def list_manifests(project: Project, folder: Path, release: Release | None = None) -> Iterator[Settings]:
     """Yield the settings of each configured set of manifests. The files of one pattern belong together."""
     for entry in project.manifests:
         settings = Settings(files=[entry]) if isinstance(entry, str) else entry
         yield msgspec.structs.replace(
             settings,
-            files=[*_files(settings.files, folder)],
-            deployed=[*_files(settings.deployed, folder)],
+            files=[*_expand_patterns(settings.files, folder)],
+            deployed=[*_expand_patterns(settings.deployed, folder)],
             kinds=[*settings.kinds, *project.kinds],
             release=release or settings.release or project.release,
         )
 
 
-def specifications_of(project: Project, folder: Path) -> Iterator[str]:
+def list_specification_files(project: Project, folder: Path) -> Iterator[str]:
     """Yield the configured specifications to prove."""
-    return _files(project.prove, folder)
+    return _expand_patterns(project.prove, folder)
 
 
-def subjects(project: Project, folder: Path, release: Release | None = None) -> Iterator[Subject]:
+def list_subjects(project: Project, folder: Path, release: Release | None = None) -> Iterator[Subject]:
     """Yield the configured traces, scenarios and models. A pattern that matches nothing is kept, so that its check reports it."""
     for kind, patterns in (("check", project.check), ("replay", project.replay), ("exploration", project.explore)):
-        for name in _files(patterns, folder):
+        for name in _expand_patterns(patterns, folder):
             settings = _choose_release(name, release, project.release) if kind == "exploration" else ()
             yield Subject(kind, name, settings=settings)
     for entry in project.models:
         yield Subject("model", entry) if isinstance(entry, str) else Subject("model", entry.model, refines=tuple(entry.refines))
     for node in project.nodes:
-        for name in _files(node.scenarios, folder):
+        for name in _expand_patterns(node.scenarios, folder):
             yield Subject("exploration", name, node.command)
 
 
@@ -213,20 +213,20 @@ def _choose_release(name: str, selected: Release | None, default: GivenRelease) 
     return ()
 
 
-def _files(patterns: Iterable[str], folder: Path) -> Iterator[str]:
+def _expand_patterns(patterns: Iterable[str], folder: Path) -> Iterator[str]:
     for pattern in patterns:
         has_wildcard = any(character in pattern for character in "*?[")
-        if has_wildcard and (matches := _matches(pattern, folder)):
+        if has_wildcard and (matches := _glob(pattern, folder)):
             yield from matches
         else:
             yield pattern
 
 
-def _matches(pattern: str, folder: Path) -> list[str]:
+def _glob(pattern: str, folder: Path) -> list[str]:
     root = Path(pattern).anchor
     try:
         if root:
             return sorted(map(str, Path(root).glob(pattern.lstrip(root))))
         return sorted(str(path.relative_to(folder)) for path in folder.glob(pattern))
     except ValueError as error:
-        raise InvalidInput(name_of(folder), None, f"{pattern}: {error}") from None
+        raise InvalidInput(name_configuration(folder), None, f"{pattern}: {error}") from None

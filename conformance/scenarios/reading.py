@@ -3,8 +3,8 @@
 YAML 1.1 silently keeps the last of two equal keys, and reads 010 as 8 and 1:30 as 90. Here each of these is an error, as are
 aliases.
 
-The validation in scenario.py raises InvalidInput with the path of a field, such as `size.servers`, instead of a file. `located`
-then adds the file and the line.
+The validation in scenario.py raises InvalidInput with the path of a field, such as `size.servers`, instead of a file.
+`locate_errors` then adds the file and the line.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Document(NamedTuple):
 
 
 @contextmanager
-def located(name: str, lines: Mapping[str, int]) -> Iterator[None]:
+def locate_errors(name: str, lines: Mapping[str, int]) -> Iterator[None]:
     """Add the file to an InvalidInput, and the line of the field that is wrong or missing."""
     try:
         yield
@@ -75,7 +75,7 @@ def _check(name: str, node: yaml.Node, path: str, lines: dict[str, int]) -> None
     """Record the lines of this field and of all fields inside it, and reject values that YAML would silently change."""
     if isinstance(node, yaml.MappingNode):
         for key, value in node.value:
-            field = _inside(path, str(key.value))
+            field = _join_path(path, str(key.value))
             line = key.start_mark.line + 1
             if field in lines:
                 raise InvalidInput(name, line, f"{field}: expected this key once, it is on line {lines[field]} already")
@@ -89,5 +89,5 @@ def _check(name: str, node: yaml.Node, path: str, lines: dict[str, int]) -> None
         raise InvalidInput(name, node.start_mark.line + 1, f"{path}: expected a decimal number, got {node.value}")
 
 
-def _inside(path: str, key: str) -> str:
+def _join_path(path: str, key: str) -> str:
     return f"{path}.{key}" if path else key

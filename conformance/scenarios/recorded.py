@@ -1,8 +1,8 @@
 """Saves a counterexample of `kubeproof explore` as a Run (an NDJSON trace), and restores it for `kubeproof replay`.
 
 The header has the explored scenario, and the path as a list of numbers: for each step, the index of the chosen successor in the
-order of explore/plain.py. That suffices to take the path again. The events after the header describe the steps, and `sentences`
-words them for the terminal.
+order of explore/plain.py. That suffices to take the path again. The events after the header describe the steps, and
+`describe_steps` words them for the terminal.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ from typing import Annotated
 
 import msgspec
 
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Model, Narrated
 from kubeproof.conformance.nodes.catalogue import require_no_program
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
-from kubeproof.conformance.scenarios.reading import located
-from kubeproof.conformance.scenarios.scenario import Scenario, checked
+from kubeproof.conformance.scenarios.reading import locate_errors
+from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 
 WAY = "way"
 SENTENCE = "sentence"
@@ -52,17 +52,17 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
 
 def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> None:
     """Write the Run: the system's own events if the model has them, else one event per step."""
-    numbers = _numbers(model, way)
+    numbers = _number_successors(model, way)
     options = Options(scenario.size, scenario.options, scenario.bugs, numbers, scenario.node, scenario.leaves_out)
     options.forbid = scenario.forbid or msgspec.UNSET
     options.node_options = scenario.node_options or msgspec.UNSET
     options.refines = [*refines] or msgspec.UNSET
     options.release = scenario.release or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
-    write_run(file, header, _events(model, way))
+    write_run(file, header, _make_events(model, way))
 
 
-def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = None) -> tuple[Scenario, list[int]]:
+def read_header(header: Header, node: str | None = None, own: OwnModel | None = None) -> tuple[Scenario, list[int]]:
     """Read the scenario and the successors taken. InvalidInput if they are missing or cannot be explored.
 
     A Run starts no program and imports no file: the command line must name the `node` or the model that is the user's `own`.
@@ -70,14 +70,14 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
     try:
         options = msgspec.convert(header.options, Options)
     except msgspec.ValidationError as error:
-        raise InvalidInput("options", None, explained(str(error), Options)) from error
+        raise InvalidInput("options", None, explain_validation_error(str(error), Options)) from error
     if own is not None:
-        scenario = own.scenario(options.size, options.options, system=header.system)
+        scenario = own.make_scenario(options.size, options.options, system=header.system)
         return msgspec.structs.replace(scenario, forbid=options.forbid or [], refines=options.refines or []), options.way
     if is_own(header.system):
         raise InvalidInput("system", None, f"expected --model with the user's file, as this is a Run of {header.system}")
     if node is None:
-        with located("options", {}):
+        with locate_errors("options", {}):
             require_no_program(options.node)
     scenario = Scenario(
         header.system,
@@ -92,16 +92,16 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
         node_options=options.node_options or {},
         release=options.release or None,
     )
-    return checked("options", scenario), options.way
+    return validate_scenario("options", scenario), options.way
 
 
 def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:
     """Take the successors with these numbers, in the plain semantics. InvalidInput if there is no successor with a number."""
     way: list[tuple[Action, GlobalState]] = []
-    state = first_state(model)
+    state = make_initial_state(model)
     for number in numbers:
         limits.check()
-        found = next(islice(successors(model, state), number, None), None)
+        found = next(islice(generate_successors(model, state), number, None), None)
         if found is None:
             raise InvalidInput(f"options.way[{len(way)}]", None, f"expected the number of a successor, got {number}")
         way.append(found)
@@ -109,32 +109,32 @@ def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:
     return way
 
 
-def _numbers(model: Model, way: Way) -> list[int]:
-    before = (first_state(model), *(state for _, state in way))
+def _number_successors(model: Model, way: Way) -> list[int]:
+    before = (make_initial_state(model), *(state for _, state in way))
     return [
-        next(number for number, successor in enumerate(successors(model, state)) if successor == step)
+        next(number for number, successor in enumerate(generate_successors(model, state)) if successor == step)
         for state, step in zip(before, way, strict=False)
     ]
 
 
-def _events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
+def _make_events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
     if model.record is not None:
         return model.record([action for action, _ in way])
-    events = [_event(model, action, state) for action, state in way]
-    for event, step in zip(events, narrated(model, way), strict=False):
+    events = [_make_event(model, action, state) for action, state in way]
+    for event, step in zip(events, narrate_path(model, way), strict=False):
         event.actor = step.actor
         event.args = {**(event.args or {}), **(step.args or {}), SENTENCE: step.sentence}
     return events
 
 
-def narrated(model: Model, way: Way) -> Sequence[Narrated]:
+def narrate_path(model: Model, way: Way) -> Sequence[Narrated]:
     """Return the actor and the sentence of each step, if the model words its steps."""
-    before = (first_state(model), *(state for _, state in way))
+    before = (make_initial_state(model), *(state for _, state in way))
     path = [(state.locals, action) for state, (action, _) in zip(before, way, strict=False)]
     return () if model.narrate is None else model.narrate(path)
 
 
-def _event(model: Model, action: Action, state: GlobalState) -> Event:
+def _make_event(model: Model, action: Action, state: GlobalState) -> Event:
     message = action.message
     return Event(
         action=action.name,
@@ -145,18 +145,20 @@ def _event(model: Model, action: Action, state: GlobalState) -> Event:
     )
 
 
-def sentences(model: Model, way: Way) -> list[str]:
+def describe_steps(model: Model, way: Way) -> list[str]:
     """Describe each step for people, numbered, with the changed states. A line marks where a final loop begins."""
-    states = [first_state(model), *(state for _, state in way)]
-    texts = [step.sentence for step in narrated(model, way)]
-    texts = texts or [_sentence(model, action, before, after) for (action, after), before in zip(way, states, strict=False)]
+    states = [make_initial_state(model), *(state for _, state in way)]
+    texts = [step.sentence for step in narrate_path(model, way)]
+    texts = texts or [
+        _describe_action(model, action, before, after) for (action, after), before in zip(way, states, strict=False)
+    ]
     lines = [f"{number}. {text}" for number, text in enumerate(texts, 1)]
     if states.index(states[-1]) < len(way):
         lines.insert(states.index(states[-1]), "From here on the same again and again:")
     return lines
 
 
-def _sentence(model: Model, action: Action, before: GlobalState, after: GlobalState) -> str:
+def _describe_action(model: Model, action: Action, before: GlobalState, after: GlobalState) -> str:
     """Describe an action and the local state that it leads to, or all changed states if several components have changed."""
     message = "" if action.message is None else f" {model.describe(action.message.body)}"
     names = model.component_names

@@ -11,11 +11,11 @@ from collections import Counter
 from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.catalogue import MAPS, maps_of
+from kubeproof.conformance.catalogue import MAPS, load_mappings
 from kubeproof.conformance.explore.system import Event, Model, Transition
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -40,12 +40,12 @@ class Refinement:
     actions: Counter[str] = field(default_factory=Counter)
     refused: list[Refused] = field(default_factory=list)
 
-    def details(self) -> RefinementCounts:
+    def make_details(self) -> RefinementCounts:
         """Return the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
         refused_by = Counter(step.why.reason for step in self.refused)
         return RefinementCounts(self.judged, len(self.refused), dict(self.actions), dict(refused_by))
 
-    def described(self, model: Model) -> list[str]:
+    def describe_rejection(self, model: Model) -> list[str]:
         """Describe the first rejected step, line by line."""
         (component, before, cause, step) = self.refused[0].step
         why = self.refused[0].why
@@ -55,12 +55,12 @@ class Refinement:
         return [f"{name}: {model.describe(before)}", what, f"after the step: {model.describe(step.state)}", *sends, str(why)]
 
 
-def map_for(name: str, model: Model) -> RefinementMap:
+def find_refinement_map(name: str, model: Model) -> RefinementMap:
     """Return the mapping from the model to the specification with this name. Raises InvalidInput if none applies."""
     if name not in MAPS:
         raise InvalidInput("--refines", None, f"expected {' or '.join(MAPS)} or FILE.py, got {name}")
     uncovered = []
-    for mapping in maps_of(name):
+    for mapping in load_mappings(name):
         if not (unsupported := mapping.leaves_out(model)):
             return mapping
         uncovered.append(", ".join(unsupported))
@@ -80,17 +80,17 @@ def refine(
 
     Raises LimitReached, and InvalidInput if an axiom of the specification does not hold or there are no steps to check.
     """
-    with without_collector():
-        return _judged(mapping, mapping.read(model, taken), limits, ignoring)
+    with pause_collector():
+        return _check_steps(mapping, mapping.read(model, taken), limits, ignoring)
 
 
-def _judged(mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol]) -> Refinement:
+def _check_steps(mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol]) -> Refinement:
     name = mapping.specification.name
-    checker = Judge(mapping.specification, reading.world, ignoring)
-    if (unmet := checker.unmet()) is not None:
+    checker = StepChecker(mapping.specification, reading.world, ignoring)
+    if (unmet := checker.find_unmet_axiom()) is not None:
         raise InvalidInput("--refines", None, f"the axiom {unmet} of the specification {name} does not hold in this scenario")
     for known, claims in reading.first:
-        wrong = checker.contradicted(known) or next(map(str, claims), None)
+        wrong = checker.find_violated_initial_condition(known) or next(map(str, claims), None)
         assert wrong is None, f"this is no initial state of {name}: {wrong}"
     steps = [*reading.prepared, *reading.steps]
     if not steps:
@@ -100,7 +100,7 @@ def _judged(mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: 
     for step in steps:
         limits.check()
         try:
-            sequences[checker.judge(reading.abstract(step))] += 1
+            sequences[checker.check(reading.abstract(step))] += 1
         except NotAllowed as why:
             result.refused.append(Refused(step, why.with_traceback(None)))
     for actions, times in sequences.items():

@@ -16,10 +16,10 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, simulation_of
+from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, load_simulation
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.difference import Different
+from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import Event, Header, RunReader
@@ -27,8 +27,8 @@ from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.goals import misses_goal
-from kubeproof.conformance.scenarios.own_model import OwnModel, imported
-from kubeproof.conformance.scenarios.refine import map_for
+from kubeproof.conformance.scenarios.own_model import OwnModel, import_model
+from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.systems.kubernetes.manifests import incidents
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 from kubeproof.impl.release import MIXED, Release
@@ -50,13 +50,13 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     try:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
         if run.header.system == incidents.SYSTEM:
-            details |= manifests.replayed(path, run, limits)
+            details |= manifests.replay_manifests(path, run, limits)
         else:
-            with nullcontext() if model is None else imported(model) as own:
-                _compare(path, run, _maker(path, run.header, limits, node, own), details)
+            with nullcontext() if model is None else import_model(model) as own:
+                _compare(path, run, _choose_replayer(path, run.header, limits, node, own), details)
         if _is_of_kubernetes(run.header):
             details.release = Release.parse(run.header.options.get("release") or MIXED).label
-    except Different as different:
+    except ReplayMismatch as different:
         verdict = Verdict.VIOLATED
         broken = REPLAY
         message = str(different)
@@ -75,7 +75,7 @@ def _is_of_kubernetes(header: Header) -> bool:
     return header.system in (*OF_KUBERNETES, incidents.SYSTEM) or header.options.get("simulation") == "cluster"
 
 
-def _compare(path: str, run: RunReader[Event], maker: Maker, details: ReplayDetails) -> None:
+def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayDetails) -> None:
     """Make the Run again, and note in `details` how far that has come."""
     comparison = Comparison(run)
     details.steps = maker.steps
@@ -91,7 +91,7 @@ def _compare(path: str, run: RunReader[Event], maker: Maker, details: ReplayDeta
 
 
 class Comparison:
-    """Replaces the file that the Run is written to. Raises Different. `events` counts the events that are the same.
+    """Replaces the file that the Run is written to. Raises ReplayMismatch. `events` counts the events that are the same.
 
     `line` is that of the last one. If the events `have_descriptions` of states and messages, their wording is not compared.
     """
@@ -121,9 +121,9 @@ class Comparison:
     def _compare(self, got: Event | None) -> None:
         self.line, expected = next(self._recorded, (self.line + 1, None))
         if self.have_descriptions and expected is not None and got is not None:
-            expected = reproduced.reworded(expected, got)
+            expected = reproduced.adopt_wording(expected, got)
         if expected != got:
-            raise Different.of(self.line, expected, got)
+            raise ReplayMismatch.of(self.line, expected, got)
         if got is not None:
             self.events += 1
 
@@ -131,7 +131,7 @@ class Comparison:
 # ---- replay
 
 
-class Maker(NamedTuple):
+class Replayer(NamedTuple):
     """Writes the Run again. For a counterexample, it also has the number of steps and their descriptions."""
 
     make: Callable[[Comparison], object]
@@ -139,15 +139,15 @@ class Maker(NamedTuple):
     sentences: Sequence[str] = ()
 
 
-def _maker(path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Maker:
+def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:
     """Return what repeats the Run with this header. Raises InvalidInput if the header is incomplete or invalid."""
     options = header.options
     try:
         if recorded.WAY in options:
-            return _explored(header, limits, node, own)
+            return _make_counterexample_replayer(header, limits, node, own)
         name = options.get("simulation", header.system)
-        if name in SIMULATIONS and (simulated := simulation_of(name).remake(options)) is not None:
-            return Maker(partial(_simulate, simulated, limits))
+        if name in SIMULATIONS and (simulated := load_simulation(name).remake(options)) is not None:
+            return Replayer(partial(_simulate, simulated, limits))
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
     raise InvalidInput(
@@ -161,12 +161,12 @@ def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits,
     if isinstance(outcome, Outcome) and outcome.verdict is Verdict.UNKNOWN:
         try:
             comparison.end()
-        except Different:
+        except ReplayMismatch:
             raise LimitReached(outcome.message) from None
 
 
-def _explored(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Maker:
-    scenario, numbers = recorded.scenario_of(header, node, own)
+def _make_counterexample_replayer(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:
+    scenario, numbers = recorded.read_header(header, node, own)
     model = scenario.model()
     way = recorded.take(model, numbers, limits)
 
@@ -175,8 +175,8 @@ def _explored(header: Header, limits: Limits, node: str | None, own: OwnModel | 
         recorded.write(comparison, header.source, scenario, model, way)
         last = comparison.line
         comparison.end()
-        misses = (misses_goal(map_for(name, model), model, [*way], limits) for name in scenario.refines)
+        misses = (misses_goal(find_refinement_map(name, model), model, [*way], limits) for name in scenario.refines)
         if not reproduced.violates(model, way, limits) and not any(misses):
-            raise Different(last, "property", "a violation after this step", "none")
+            raise ReplayMismatch(last, "property", "a violation after this step", "none")
 
-    return Maker(make, len(way), recorded.sentences(model, way))
+    return Replayer(make, len(way), recorded.describe_steps(model, way))

@@ -2,7 +2,7 @@
 
 Its steps must have the recorded structure, and they must still violate a property (`violates`). Comparing the text is not
 enough for that: a model without events of its own records states and messages as sentences for people, which a later version
-may word differently. `reworded` hides such changes from the comparison.
+may word differently. `adopt_wording` hides such changes from the comparison.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import msgspec
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.fairness import is_fair
 from kubeproof.conformance.explore.plain import GlobalState
-from kubeproof.conformance.explore.system import Eventually, Model, Recoverable, budgets_of
+from kubeproof.conformance.explore.system import Eventually, Model, Recoverable, list_budget_names
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.scenarios.recorded import SENTENCE, Way
@@ -24,18 +24,21 @@ from kubeproof.conformance.scenarios.recorded import SENTENCE, Way
 NUMBER = re.compile(r"\d+")
 
 
-def reworded(recorded: Event, made: Event) -> Event:
+def adopt_wording(recorded: Event, made: Event) -> Event:
     """Return the recorded event in today's wording, which is that of the event that was `made` again.
 
     What remains to be compared is the action, its actor, the components that take part, and the receivers of messages.
     """
-    state = _fields(recorded.state, made.state)
-    message = _fields(recorded.message, made.message)
+    state = _reword_fields(recorded.state, made.state)
+    message = _reword_fields(recorded.message, made.message)
     args = recorded.args
     old = (args or {}).get("sends")
     new = (made.args or {}).get("sends", ())
     if args and isinstance(old, list) and len(old) == len(new):
-        sends = [_text(one, other) if _receiver(one) == _receiver(other) else one for one, other in zip(old, new, strict=True)]
+        sends = [
+            _reword_text(one, other) if _parse_receiver(one) == _parse_receiver(other) else one
+            for one, other in zip(old, new, strict=True)
+        ]
         args = args | {"sends": sends}
     if args is not None and made.args and SENTENCE in made.args:
         # A narration, in words or as data, is no part of the structure, and earlier releases have none.
@@ -43,28 +46,28 @@ def reworded(recorded: Event, made: Event) -> Event:
     return msgspec.structs.replace(recorded, state=state, message=message, args=args)
 
 
-def _fields(old: dict[str, Any] | None, new: dict[str, Any] | None) -> dict[str, Any] | None:
+def _reword_fields(old: dict[str, Any] | None, new: dict[str, Any] | None) -> dict[str, Any] | None:
     if old is None or new is None:
         return old
-    return {name: _text(text, new[name]) if name in new else text for name, text in old.items()}
+    return {name: _reword_text(text, new[name]) if name in new else text for name, text in old.items()}
 
 
-def _receiver(sent: object) -> str:
+def _parse_receiver(sent: object) -> str:
     return str(sent).partition(": ")[0]
 
 
-def _text(old: object, new: str) -> object:
+def _reword_text(old: object, new: str) -> object:
     """Return the new description if it rewords the old one. The same words with other numbers describe another value."""
     return new if isinstance(old, str) and NUMBER.sub("0", old) != NUMBER.sub("0", new) else old
 
 
 def violates(model: Model, way: Way, limits: Limits) -> bool:
     """Return whether a path is a counterexample to some property of the model. Raises LimitReached."""
-    states = [plain.first_state(model), *(state for _, state in way)]
+    states = [plain.make_initial_state(model), *(state for _, state in way)]
     last = states[-1]
-    if plain.broken(model, last) is not None:
+    if plain.find_violated_invariant(model, last) is not None:
         return True
-    if model.may_end is not None and not any(plain.all_successors(model, last)) and not model.may_end(*last.locals):
+    if model.may_end is not None and not any(plain.generate_all_successors(model, last)) and not model.may_end(*last.locals):
         return True  # This is a deadlock.
     if any(_never_reaches(model, liveness, states) for liveness in model.eventually):
         return True
@@ -78,7 +81,7 @@ def _never_reaches(model: Model, wanted: Eventually, states: Sequence[GlobalStat
     if not any(wanted.when(*state.locals) for state in rest):
         return False
     loops = [rest[index + 1 :] for index, state in enumerate(rest[:-1]) if state == rest[-1]]
-    return not any(plain.successors(model, rest[-1])) or any(is_fair(model, loop, wanted.unfair) for loop in loops)
+    return not any(plain.generate_successors(model, rest[-1])) or any(is_fair(model, loop, wanted.unfair) for loop in loops)
 
 
 def _cannot_reach(model: Model, wanted: Recoverable, first: GlobalState, limits: Limits) -> bool:
@@ -90,11 +93,11 @@ def _cannot_reach(model: Model, wanted: Recoverable, first: GlobalState, limits:
         limits.check()
         if wanted.goal(*state.locals):
             return False
-        for move in plain.moves(model, state):
-            if not set(wanted.without).isdisjoint(budgets_of(move.costs)):
+        for move in plain.generate_moves(model, state):
+            if not set(wanted.without).isdisjoint(list_budget_names(move.costs)):
                 continue
             taken = plain.take(model, state, move)
-            if taken is not None and taken[1] not in visited and plain.is_inside(model, taken[1]):
+            if taken is not None and taken[1] not in visited and plain.is_within_bounds(model, taken[1]):
                 visited.add(taken[1])
                 waiting.append(taken[1])
     return True

@@ -19,15 +19,15 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.catalogue import MAPS, MODELS, OF_KUBERNETES, model_of, module_file, subject_of_bug
+from kubeproof.conformance.catalogue import MAPS, MODELS, OF_KUBERNETES, find_system_of_bug, load_model_factory, locate_model_file
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.nodes.catalogue import NAMES, digests, require_no_program
+from kubeproof.conformance.nodes.catalogue import NAMES, digest_program, require_no_program
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.names import UnknownName, similar, unknown_key, unknown_value
+from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.scenarios.reading import located, parse
+from kubeproof.conformance.scenarios.reading import locate_errors, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 from kubeproof.impl.release import Release
 
@@ -96,11 +96,11 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Return the release that is explored, or None if the system is not Kubernetes. Raises InvalidInput."""
         return read_release(self.release) if self.system in OF_KUBERNETES else None
 
-    def pinned(self) -> int | None:
+    def get_pinned_count(self) -> int | None:
         """Return the number of states that is pinned for this size."""
         return next((count.states for count in self.distinct if count.size == self.size), None)
 
-    def smallest(self) -> Scenario:
+    def shrink_to_smallest(self) -> Scenario:
         """Return the scenario at the pinned size that has the fewest states."""
         pinned = min(self.distinct, key=lambda count: count.states, default=None)
         return self if pinned is None else msgspec.structs.replace(self, size=pinned.size)
@@ -113,8 +113,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     def maker(self) -> Callable[..., Model]:
         """Return the function that builds the model. Its arguments are the sizes and options."""
         if self.system not in MODELS:
-            raise InvalidInput("system", None, unknown_value(self.system, MODELS))
-        return model_of(self.system)
+            raise InvalidInput("system", None, explain_unknown_value(self.system, MODELS))
+        return load_model_factory(self.system)
 
     def model(self) -> Model:
         """Build the model at this size."""
@@ -129,15 +129,15 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         }
         model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
         hazards = _omit_goals(self.forbid)
-        return _forbidding(model, hazards) if hazards else model
+        return _forbid_hazards(model, hazards) if hazards else model
 
     def code(self) -> list[Path]:
         """Return the files with the function that builds the model. Local steps depend on them, and on what they import."""
-        return [module_file(self.system)]
+        return [locate_model_file(self.system)]
 
     def identity(self) -> tuple[object, ...]:
         """Return everything that local steps depend on, except code in Python."""
-        programs = () if self.node is None else digests(self.node)
+        programs = () if self.node is None else digest_program(self.node)
         return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, self.release
 
     def control(self) -> Scenario:
@@ -177,40 +177,40 @@ def _split(control: Mapping[str, bool | int | str]) -> tuple[dict[str, bool | in
     return {key: value for key, value in control.items() if not key.startswith(OF_NODE)}, of_node
 
 
-def _forbidding(model: Model, hazards: Sequence[str]) -> Model:
+def _forbid_hazards(model: Model, hazards: Sequence[str]) -> Model:
     """Return the model in which these observable situations are violations."""
     known = [hazard.id for hazard in model.observable]
     hazards = [translate_id(name, known) for name in hazards]
     for name in hazards:
         if name not in known:
-            problem = unknown_value(name, known) if known else f"expected none, as this system has no hazards, got {name}"
+            problem = explain_unknown_value(name, known) if known else f"expected none, as this system has no hazards, got {name}"
             raise InvalidInput("forbid", None, problem)
     forbidden = tuple([hazard for hazard in model.observable if hazard.id in hazards])
     allowed = tuple([hazard for hazard in model.observable if hazard.id not in hazards])
     return replace(model, always=(*model.always, *forbidden), observable=allowed)
 
 
-def shipped(group: str = QUICK) -> list[Path]:
+def list_shipped(group: str = QUICK) -> list[Path]:
     """Return the scenarios of a group that ship with the program."""
     return sorted((FOLDER / group).glob("*.yaml"))
 
 
-def bug_named(name: str) -> str:
+def resolve_bug_name(name: str) -> str:
     """Return the name of the documented bug that this switch injects. Any other name is returned as it is.
 
     A bug is named after its scenario. Switches are the fields that `impl/` reads, and their names are aliases.
     """
     if not name.isidentifier():
         return name
-    paths = [path for path in shipped(BUGS) if name in path.read_text("utf-8")]
+    paths = [path for path in list_shipped(BUGS) if name in path.read_text("utf-8")]
     having = [(len(bugs), path.stem) for path in paths if name in (bugs := _read(path, path.stem)[0].bugs)]
     # Of several scenarios with this switch, the one with the fewest others is about it.
     return min(having, default=(0, name))[1]
 
 
-def switches(names: Iterable[str]) -> list[str]:
+def resolve_switches(names: Iterable[str]) -> list[str]:
     """Return the switches that inject these bugs. Any other name is returned as it is."""
-    paths = {path.stem: path for path in shipped(BUGS)} if (names := [*names]) else {}
+    paths = {path.stem: path for path in list_shipped(BUGS)} if (names := [*names]) else {}
     found: list[str] = []
     for name in names:
         own = _read(paths[name], name)[0].bugs if name in paths else [name]
@@ -226,22 +226,22 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Sc
     With a `node`, that implementation is explored. The expected outcome and the pinned counts of a shipped scenario are those
     of the reference, so they are removed. Those in a user's own file apply to the user's node.
     """
-    path = _path(name)
+    path = _resolve_path(name)
     scenario, lines = _read(path, name)
     is_shipped = path.resolve().parent.parent == FOLDER.resolve()
     bugs = scenario.bugs
-    with located(name, lines):
+    with locate_errors(name, lines):
         if node is None:
             require_no_program(scenario.node)
         elif is_shipped:
-            scenario = _neutral(_of(node, scenario))
+            scenario = _drop_expectations(_substitute_node(node, scenario))
         elif scenario.refines:
             raise InvalidInput("refines", None, "expected none with --node: specifications apply only to kubeproof's own systems")
         else:
-            scenario = _of(node, scenario)
-    scenario = checked(name, scenario, settings, lines)
+            scenario = _substitute_node(node, scenario)
+    scenario = validate_scenario(name, scenario, settings, lines)
     if bugs and not (is_shipped or scenario.node or scenario.node_options):  # a node checks its own bugs when it starts
-        with located(name, lines):
+        with locate_errors(name, lines):
             _require_injectable(scenario, bugs)
     return scenario
 
@@ -253,22 +253,22 @@ def _require_injectable(scenario: Scenario, bugs: Sequence[str]) -> None:
     except UnknownName as error:
         if error.args[0] != "bugs":
             raise
-        position = next(position for position, bug in enumerate(bugs) if error.name in switches([bug]))
-        owner = subject_of_bug(error.name)
-        got = f"{bugs[position]!r}{f', a bug of {owner}' if owner else ''}{similar(error.name, error.known)}"
+        position = next(position for position, bug in enumerate(bugs) if error.name in resolve_switches([bug]))
+        owner = find_system_of_bug(error.name)
+        got = f"{bugs[position]!r}{f', a bug of {owner}' if owner else ''}{suggest_similar(error.name, error.known)}"
         problem = f"expected a bug of the system {scenario.system} (`kubeproof bugs --list` lists all), got {got}"
         raise InvalidInput(f"bugs[{position}]", None, problem) from error
 
 
-def checked(name: str, scenario: Scenario, settings: Iterable[str] = (), lines: Mapping[str, int] = {}) -> Scenario:
+def validate_scenario(name: str, scenario: Scenario, settings: Iterable[str] = (), lines: Mapping[str, int] = {}) -> Scenario:
     """Validate a scenario, apply the settings, and add default sizes. InvalidInput names the wrong field, and its line if
     known.
     """
-    with located(name, lines):
-        return _checked(scenario, settings)
+    with locate_errors(name, lines):
+        return _validate(scenario, settings)
 
 
-def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
+def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     known = inspect.signature(scenario.maker()).parameters
     sizes = {key: parameter.default for key, parameter in known.items() if type(parameter.default) is int}
     options = {key: parameter.default for key, parameter in known.items() if type(parameter.default) in (bool, str)}
@@ -279,7 +279,7 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for key, option in scenario.options.items():
         _require_fits(f"options.{key}", option, options[key], choices.get(key, ()))
     scenario.size = sizes | scenario.size
-    scenario.bugs = switches(scenario.bugs)
+    scenario.bugs = resolve_switches(scenario.bugs)
     for position, pinned in enumerate(scenario.distinct):
         _require_known(f"distinct[{position}].size", pinned.size, sizes)
         pinned.size = scenario.size | pinned.size
@@ -291,14 +291,16 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
         _require_known("bug.refused_by", scenario.bug.refused_by, MAPS)
     for position, spec in enumerate(scenario.refines):
         if spec not in MAPS:
-            raise InvalidInput(f"refines[{position}]", None, unknown_value(spec, MAPS))
+            raise InvalidInput(f"refines[{position}]", None, explain_unknown_value(spec, MAPS))
     # A custom model, whose scenario is of a subclass, may have any sizes.
-    ranges = {key: _range(scenario, key, default) for key, default in sizes.items()} if type(scenario) is Scenario else {}
+    ranges = (
+        {key: _get_size_range(scenario, key, default) for key, default in sizes.items()} if type(scenario) is Scenario else {}
+    )
     if scenario.release is not None:
         scenario.release = _check_release(scenario, scenario.release, "release")
     for setting in settings:
         if setting.startswith(OF_NODE):
-            _set_of_node(scenario, setting)
+            _set_node_option(scenario, setting)
         elif setting.startswith(RELEASE) and "release" not in {**sizes, **options}:  # A custom model may have its own.
             release = _check_release(scenario, setting.removeprefix(RELEASE), "--release")
             if release != scenario.find_release():
@@ -330,37 +332,37 @@ def select_release(release: GivenRelease) -> tuple[str, ...]:
     return () if release is None else (f"{RELEASE}{release}",)
 
 
-def _range(scenario: Scenario, key: str, default: int) -> tuple[int, int]:
+def _get_size_range(scenario: Scenario, key: str, default: int) -> tuple[int, int]:
     """Return the least and the greatest value of a size."""
     maker = scenario.maker()
     most = getattr(maker, "sizes_max", {}).get(key, BYTES_MAX if key.endswith("_bytes") else SIZE_MAX)
     return 0 if key in getattr(maker, "may_be_zero", ()) else min(1, default), most
 
 
-def _of(node: str, scenario: Scenario) -> Scenario:
+def _substitute_node(node: str, scenario: Scenario) -> Scenario:
     """Return the scenario for another implementation. One of Raft becomes one of a cluster of nodes, with the same bounds."""
     system = "raft-nodes" if scenario.system == "raft" else scenario.system
     return msgspec.structs.replace(scenario, system=system, node=node)
 
 
-def _neutral(scenario: Scenario) -> Scenario:
+def _drop_expectations(scenario: Scenario) -> Scenario:
     """Return a scenario with the same bounds that expects no violation, and nothing else."""
     return msgspec.structs.replace(
         scenario, expected=Verdict.HOLDS, property=None, bugs=[], leaves_out=[], distinct=[], bug=None, refines=[]
     )
 
 
-def _path(name: str) -> Path:
+def _resolve_path(name: str) -> Path:
     if "/" in name or name.endswith((".yaml", ".yml")):
         return Path(name)
     candidates = [FOLDER / group / f"{name}.yaml" for group in GROUPS]
-    return next((path for path in candidates if path.exists()), None) or FOLDER / BUGS / f"{bug_named(name)}.yaml"
+    return next((path for path in candidates if path.exists()), None) or FOLDER / BUGS / f"{resolve_bug_name(name)}.yaml"
 
 
 def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint: str = "") -> None:
     for key in given:
         if key not in known:
-            raise InvalidInput(f"{field}.{key}", None, unknown_key(key, known) + hint)
+            raise InvalidInput(f"{field}.{key}", None, explain_unknown_key(key, known) + hint)
 
 
 def _require_fits(field: str, value: object, default: object, choices: Sequence[str]) -> None:
@@ -370,7 +372,7 @@ def _require_fits(field: str, value: object, default: object, choices: Sequence[
         expected = {bool: "true or false", int: "a number", str: f"one of {', '.join(named)}"}[type(default)]
         raise InvalidInput(field, None, f"expected {expected}, got {value}")
     if choices and value not in choices:
-        raise InvalidInput(field, None, unknown_value(str(value), named))
+        raise InvalidInput(field, None, explain_unknown_value(str(value), named))
 
 
 def _set(
@@ -384,7 +386,7 @@ def _set(
     key, equals, value = text.partition("=")
     if equals and key not in {**scenario.size, **options}:
         hint = f"; an option of the node is {OF_NODE}{key}" if scenario.node else ""
-        raise InvalidInput("--set", None, f"{key}: {unknown_key(key, [*scenario.size, *options])}{hint}")
+        raise InvalidInput("--set", None, f"{key}: {explain_unknown_key(key, [*scenario.size, *options])}{hint}")
     if equals and isinstance(options.get(key), str):
         _require_fits(f"--set {key}", value, options[key], choices.get(key, ()))
         if scenario.options.get(key, options[key]) != value:
@@ -402,7 +404,7 @@ def _set(
         raise InvalidInput("--set", None, f"expected KEY=VALUE with {expected}, got {text!r}")
 
 
-def _set_of_node(scenario: Scenario, text: str) -> None:
+def _set_node_option(scenario: Scenario, text: str) -> None:
     """Change an option of the node, which checks its name and type when it starts."""
     key, equals, word = text.removeprefix(OF_NODE).partition("=")
     if not (key and equals):
@@ -419,20 +421,20 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
     try:
         text = read_small(path, FILE_BYTES_MAX)
     except (OSError, ValueError) as error:
-        raise InvalidInput(name, None, _no_scenario(path, name, error)) from error
+        raise InvalidInput(name, None, _describe_missing_scenario(path, name, error)) from error
     value, lines = parse(name, text)
     if isinstance(value, dict) and "faults" in value and "bugs" not in value:
         value["bugs"] = value.pop("faults")  # the name of the field before there were faults of the environment
         lines = {field.replace("faults", "bugs", 1): line for field, line in lines.items()}
-    with located(name, lines):
+    with locate_errors(name, lines):
         scenario = convert(value, Scenario)
         if "expected" not in value and scenario.property is not None:
             raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
     return scenario, lines
 
 
-def _no_scenario(path: Path, name: str, error: Exception) -> str:
+def _describe_missing_scenario(path: Path, name: str, error: Exception) -> str:
     if path.parent.parent != FOLDER:
         return f"expected a scenario's file: {getattr(error, 'strerror', None) or error}"
-    names = [file.stem for group in GROUPS for file in shipped(group)]
-    return f"expected a scenario's file, or a name that `kubeproof explore --list` prints{similar(name, names)}"
+    names = [file.stem for group in GROUPS for file in list_shipped(group)]
+    return f"expected a scenario's file, or a name that `kubeproof explore --list` prints{suggest_similar(name, names)}"

@@ -13,39 +13,39 @@ from pathlib import Path
 
 from msgspec import UNSET
 
-from kubeproof.conformance.catalogue import known_bugs
-from kubeproof.conformance.nodes.catalogue import not_installed
+from kubeproof.conformance.catalogue import load_known_bugs
+from kubeproof.conformance.nodes.catalogue import explain_not_installed
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import similar
-from kubeproof.conformance.run.properties import unchecked
+from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, bug_named, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, list_shipped, load, resolve_bug_name
 
 
 def load_bugs() -> dict[str, Scenario]:
     """Load the scenario of every bug, by id (the name of the file). Raises InvalidInput for an incomplete one."""
-    return {path.stem: _load(path) for path in shipped(BUGS)}
+    return {path.stem: _load(path) for path in list_shipped(BUGS)}
 
 
 def _load(path: Path) -> Scenario:
     scenario = load(str(path))
-    if scenario.bug is None or not reference(scenario) or not cause(scenario):
+    if scenario.bug is None or not get_bug_reference(scenario) or not describe_cause(scenario):
         raise InvalidInput(path.name, None, "expected bug.reference, or bugs that have one, and bugs or bug.control")
     if scenario.expected is not Verdict.VIOLATED or scenario.property is None:
         raise InvalidInput(path.name, None, "expected `expected: violated` and a property")
     return scenario
 
 
-def reference(scenario: Scenario) -> str:
+def get_bug_reference(scenario: Scenario) -> str:
     """Return the source that documents the bug: from the scenario, or from the declaration of its bugs."""
     if scenario.bug is not None and scenario.bug.reference:
         return scenario.bug.reference
-    return ", ".join(known_bugs()[name].reference for name in scenario.bugs if name in known_bugs())
+    return ", ".join(load_known_bugs()[name].reference for name in scenario.bugs if name in load_known_bugs())
 
 
-def cause(scenario: Scenario) -> str:
+def describe_cause(scenario: Scenario) -> str:
     """Return the cause of the bug: the bugs that are on, or the options and sizes that differ from the control."""
     control = {} if scenario.bug is None else scenario.bug.control
     node = [] if scenario.node is None else [scenario.node]
@@ -57,27 +57,29 @@ def cause(scenario: Scenario) -> str:
     return ", ".join([*scenario.bugs, *node, *(f"{name}={value}" for name, value in made_by.items())])
 
 
-def left_out(scenario: Scenario) -> str | None:
+def find_skip_reason(scenario: Scenario) -> str | None:
     """Return the reason why a third-party implementation cannot be explored here; None if it can."""
     fixed = None if scenario.bug is None else scenario.bug.node
     for node in (scenario.node, fixed):
-        if node and (reason := not_installed(node)):
+        if node and (reason := explain_not_installed(node)):
             return reason
     return None
 
 
-def judge(id_: str, limits: Limits) -> Result:
+def check_bug(id_: str, limits: Limits) -> Result:
     """Check a documented bug, which is given by its name or by its switch."""
-    paths = {path.stem: path for path in shipped(BUGS)}
-    name = bug_named(id_)
+    paths = {path.stem: path for path in list_shipped(BUGS)}
+    name = resolve_bug_name(id_)
     if name in paths:
-        return replace(judge_scenario(name, _load(paths[name]), limits), subject=id_)
-    if name in known_bugs():
+        return replace(check_bug_scenario(name, _load(paths[name]), limits), subject=id_)
+    if name in load_known_bugs():
         raise InvalidInput(id_, None, f"no scenario explores this bug; inject it with `kubeproof simulate --bug {id_}`")
-    raise InvalidInput(id_, None, f"no such bug (`kubeproof bugs --list` lists all){similar(id_, [*paths, *known_bugs()])}")
+    raise InvalidInput(
+        id_, None, f"no such bug (`kubeproof bugs --list` lists all){suggest_similar(id_, [*paths, *load_known_bugs()])}"
+    )
 
 
-def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
+def check_bug_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
     """Explore a bug's scenario without and with the bug.
 
     The verdict is `holds` if the first run holds and the second violates the expected property.
@@ -90,12 +92,12 @@ def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
     how = How(refines=tuple(refused_by))
     off = explore_scenario(f"{id_} (control)", scenario.control(), limits, how)
     on = explore_scenario(id_, scenario, limits, how)
-    verdict, message = _verdict(scenario, off, on)
+    verdict, message = _decide_verdict(scenario, off, on)
     with_bug = on.get_details(ExplorationDetails)
     details = BugDetails(
         bug=id_,
-        reference=reference(scenario),
-        fault=cause(scenario),
+        reference=get_bug_reference(scenario),
+        fault=describe_cause(scenario),
         engine="explore",
         off=off.verdict,
         on=on.verdict,
@@ -111,7 +113,7 @@ def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
     return Result(id_, "bug", verdict, scenario.property, message, time.perf_counter() - started, details)
 
 
-def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]:
+def _decide_verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]:
     for which, result in (("off", off), ("on", on)):
         if result.verdict is Verdict.UNKNOWN:
             return Verdict.UNKNOWN, f"{which}: {result.message}"
@@ -127,7 +129,7 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
     refines = on.get_details(ExplorationDetails).refines or {}
     for spec, reason in scenario.bug.refused_by.items():
         if spec not in refines:
-            return Verdict.UNKNOWN, f"on: not checked by {spec}: {unchecked(on)[spec]}"
+            return Verdict.UNKNOWN, f"on: not checked by {spec}: {list_unchecked(on)[spec]}"
         reasons = refines[spec].refused_by
         if reason not in reasons:
             return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(reasons) or 'none'}"

@@ -19,34 +19,34 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.catalogue import simulation_of
+from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
-from kubeproof.conformance.run.collector import collecting_seldom
+from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.properties import checked, unchecked
+from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
-from kubeproof.conformance.scenarios.actions import taken_actions
+from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.scenario import load, shipped
-from kubeproof.conformance.scenarios.track_record import left_out
+from kubeproof.conformance.scenarios.scenario import list_shipped, load
+from kubeproof.conformance.scenarios.track_record import find_skip_reason
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 from kubeproof.conformance.workers.executor import Executor
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models.catalogue import NAMES
 
 PACKAGE = Path(__file__).parents[2]
 REAL = PACKAGE / "traces/real"
 """It has a folder of recordings for each real component."""
-OF_NODES = ("hashicorp-raft-restart", "tikv-raft-restart")
+NODE_SCENARIOS = ("hashicorp-raft-restart", "tikv-raft-restart")
 """Small scenarios of the nodes that need a compiler. They are explored where these are built."""
 SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
     "cluster, all faults": ("cluster", {"nodes": 5, "faults": ["all"]}),
@@ -76,7 +76,9 @@ class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
     line: int | None
 
 
-def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None = None) -> Iterator[tuple[str, Iterable[Result]]]:
+def run_groups(
+    seeds: int, limits: Callable[[], Limits], executor: Executor | None = None
+) -> Iterator[tuple[str, Iterable[Result]]]:
     """Yield the name and the results of each group of parts.
 
     Each part is checked when the iterator reaches it, within the limits at that time. Without an executor, local processes
@@ -84,27 +86,27 @@ def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None =
 
     After an interruption, the next run resumes with the proofs and explorations that were not finished.
     """
-    with collecting_seldom():
-        yield "traces of Raft", recorded_runs(PACKAGE / "traces", limits)
-        yield "proofs", proven_specifications(limits, executor)
-        yield "interaction files", interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
-        yield "traces of real components", real_recordings(REAL, limits, executor)
-        yield "explorations", explored_scenarios(limits, executor)
-        if nodes := [name for name in OF_NODES if left_out(load(name)) is None]:
-            yield "nodes of other libraries", map(Ahead("exploration", _explored_scenario, nodes, limits, executor), nodes)
-        yield "simulations", simulations(seeds, limits, executor)
+    with throttle_collector():
+        yield "traces of Raft", check_recorded_runs(PACKAGE / "traces", limits)
+        yield "proofs", prove_specifications(limits, executor)
+        yield "interaction files", run_interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
+        yield "traces of real components", replay_real_traces(REAL, limits, executor)
+        yield "explorations", explore_quick_scenarios(limits, executor)
+        if nodes := [name for name in NODE_SCENARIOS if find_skip_reason(load(name)) is None]:
+            yield "nodes of other libraries", map(Ahead("exploration", _verify_scenario, nodes, limits, executor), nodes)
+        yield "simulations", run_simulations(seeds, limits, executor)
 
 
-def skipped() -> str | None:
+def describe_skipped() -> str | None:
     """Say in one line which parts are not checked, since their nodes are not built; None if there are none."""
-    missing = {name: str(scenario.node) for name in OF_NODES if left_out(scenario := load(name))}
+    missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None
     command = f"kubeproof adapters {' '.join(missing.values())}"
     return f"skipped, and not counted: {', '.join(missing)} (`{command}` builds the nodes)"
 
 
-def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
+def check_recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
     """Check each Run of the folder against its row in manifest.json: digest, number of events, verdict, property and line."""
     manifest = msgspec.json.decode((folder / "manifest.json").read_bytes(), type=list[RecordedRun])
     if not manifest:
@@ -115,10 +117,10 @@ def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result
         yield Result(f"traces/{name}", "check", Verdict.INVALID, message="manifest.json and the folder disagree about this file")
     for row in manifest:
         if row.file in present:
-            yield _recorded_run(row, folder / row.file, limits())
+            yield _check_recorded_run(row, folder / row.file, limits())
 
 
-def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
+def _check_recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     started = time.perf_counter()
     result = check_file(str(path), None, limits)
     details = result.get_details(CheckDetails)
@@ -139,30 +141,30 @@ def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, summary)
 
 
-def recordings(folder: Path) -> list[Path]:
+def list_real_traces(folder: Path) -> list[Path]:
     """Return the traces of all real components."""
     return sorted(folder.glob("*/*.gz"))
 
 
-def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+def replay_real_traces(folder: Path, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
     """Replay the recordings of each real component on the reference. A component has one result, and each failure another."""
-    paths = recordings(folder)
+    paths = list_real_traces(folder)
     if not paths:
         yield Result("traces/real", "check", Verdict.INVALID, message="no traces of real components were found")
         return
     # A worker gets the path within the package, which may be installed elsewhere on its machine.
     names = [str(path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path) for path in paths]
-    replayed = Ahead("check", _replayed, names, limits, executor)
+    replayed = Ahead("check", _replay_by_name, names, limits, executor)
     for component, its_names in groupby(names, lambda name: Path(name).parent):
         results = [*map(replayed, its_names)]
         failures = [result for result in results if result.verdict is not Verdict.HOLDS]
         message = f"the reference agrees with {len(results)} traces"
         seconds = sum(result.seconds for result in results)
-        details = CheckDetails(recordings=len(results)) | _properties(results)
+        details = CheckDetails(recordings=len(results)) | _merge_properties(results)
         yield from failures or [Result(str(component), "check", Verdict.HOLDS, None, message, seconds, details)]
 
 
-def _replayed(name: str, limits: Limits) -> Result:
+def _replay_by_name(name: str, limits: Limits) -> Result:
     return replace(replay_recording(PACKAGE / name, limits), subject=name)
 
 
@@ -171,7 +173,7 @@ def replay_recording(path: Path, limits: Limits) -> Result:
     return replay_steps(path, limits) if path.parent.name == "raft" else check_file(str(path), None, limits)
 
 
-def interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
+def run_interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
     """Run our scenarios in etcd-io/raft's datadriven format on the reference."""
     scenarios = sorted(folder.glob("*.txt"))
     if not scenarios:
@@ -180,37 +182,37 @@ def interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterato
         yield replace(run_file(str(scenario), limits()), subject=f"scenarios/{scenario.name}")
 
 
-def proven_specifications(limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+def prove_specifications(limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
     """Prove every promised property of every specification with hints, and check that the specifications are not vacuous.
 
     This runs before any exploration: worker processes are forked from this process, which has no other threads yet.
     """
-    how = work.How(executor or processes(available_processors()), load_hints(NAMES), resumes=True)
+    how = work.ProofOptions(executor or make_local_executor(available_processors()), load_hints(NAMES), resumes=True)
     yield from prove(NAMES, None, how, limits())
 
 
-def explored_scenarios(limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+def explore_quick_scenarios(limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
     """Explore every quick scenario. A result holds if the outcome and the number of states are the expected ones."""
-    if not shipped():
+    if not list_shipped():
         yield Result("scenarios", "exploration", Verdict.INVALID, message="no exploration scenarios were found")
     unfinished = UnfinishedResults("verify")
-    names = [path.stem for path in shipped()]
-    explored = Ahead("exploration", _explored_scenario, unfinished.left(names), limits, executor)
+    names = [path.stem for path in list_shipped()]
+    explored = Ahead("exploration", _verify_scenario, unfinished.list_remaining(names), limits, executor)
     results = []
     for name in names:
-        results.append(unfinished.judged(name, partial(explored, name)))
+        results.append(unfinished.recall_or_check(name, partial(explored, name)))
         yield results[-1]
     unfinished.end()
-    yield taken_actions(results)
+    yield check_action_coverage(results)
 
 
 def explore_smallest(name: str, limits: Limits) -> Result:
     """Explore a shipped scenario at its smallest pinned size, and check the specifications that it refines."""
-    scenario = load(name).smallest()
+    scenario = load(name).shrink_to_smallest()
     return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines)))
 
 
-def _explored_scenario(name: str, limits: Limits) -> Result:
+def _verify_scenario(name: str, limits: Limits) -> Result:
     result = explore_smallest(name, limits)
     if result.verdict is Verdict.UNKNOWN:
         return result
@@ -231,13 +233,13 @@ def _explored_scenario(name: str, limits: Limits) -> Result:
     return Result(result.subject, "exploration", verdict, None, message, result.seconds, summary)
 
 
-def simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+def run_simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
     """Simulate clusters of Raft, and then each of SIMULATED."""
-    yield simulated_seeds(seeds, limits, executor)
-    yield from map(Ahead("simulation", simulated_system, [*SIMULATED], limits, executor), SIMULATED)
+    yield simulate_seeds(seeds, limits, executor)
+    yield from map(Ahead("simulation", simulate_system, [*SIMULATED], limits, executor), SIMULATED)
 
 
-def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:
+def simulate_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:
     """Simulate clusters of varied size, options and faults, checked while they run. The first violation is the result."""
     started = time.perf_counter()
     numbers = [str(seed) for seed in range(1, seeds + 1)]
@@ -248,19 +250,19 @@ def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor
             return result
         results.append(result)
     events = sum(result.get_details(SimulationDetails).events or 0 for result in results)
-    details = SimulationDetails(seeds=seeds, events=events) | _properties(results)
+    details = SimulationDetails(seeds=seeds, events=events) | _merge_properties(results)
     return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - started, details)
 
 
-def simulated_system(name: str, limits: Limits) -> Result:
+def simulate_system(name: str, limits: Limits) -> Result:
     """Run one of SIMULATED."""
     subject, options = SIMULATED[name]
-    result: Result = simulation_of(subject).simulate(subject, **options, limits=limits)
+    result: Result = load_simulation(subject).simulate(subject, **options, limits=limits)
     return replace(result, subject=name)
 
 
-def _properties(results: Sequence[Result]) -> Details:
+def _merge_properties(results: Sequence[Result]) -> Details:
     """Return the details that say which properties any of these results has checked, and which none has."""
-    properties = {name: verdict for result in results for name, verdict in checked(result).items()}
-    not_judged = {name: why for result in results for name, why in unchecked(result).items() if name not in properties}
+    properties = {name: verdict for result in results for name, verdict in list_checked(result).items()}
+    not_judged = {name: why for result in results for name, why in list_unchecked(result).items() if name not in properties}
     return Details(properties=properties, not_judged=not_judged)

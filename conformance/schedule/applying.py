@@ -1,6 +1,6 @@
 """Applies a manifest on top of a cluster dump in an in-process API server, for `kubeproof schedule`.
 
-Loading a large dump into the server would be slow, and most of it is read only by the scheduler. So `change_of` selects the
+Loading a large dump into the server would be slow, and most of it is read only by the scheduler. So `plan_change` selects the
 part that admission and the manifest's controllers need, such as quotas, classes and the workloads' own pods, and `prepare`
 stores just that. A workload that already exists in the cluster keeps its UID, so that `apply` starts a rollout of its pods
 instead of a second installation.
@@ -13,19 +13,26 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.inputs import admission
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of, is_finished, missing_replica_sets
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref, infer_replica_sets, is_finished
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.registry.daemon_set import TEMPLATE_GENERATION
 from kubeproof.impl.apiserver.strategy import Object
 
-SETTINGS = ("Namespace", "ServiceAccount", "LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass", "StorageClass")
+ADMISSION_KINDS = ("Namespace", "ServiceAccount", "LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass", "StorageClass")
 CLAIM = "PersistentVolumeClaim"
 VOLUME = "PersistentVolume"
-OF_SERVER = ("uid", "resourceVersion", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences")
+SERVER_METADATA = (
+    "uid",
+    "resourceVersion",
+    "creationTimestamp",
+    "deletionTimestamp",
+    "deletionGracePeriodSeconds",
+    "ownerReferences",
+)
 
 
 class Change(NamedTuple):
@@ -41,23 +48,27 @@ class Change(NamedTuple):
     """What only the scheduler reads."""
 
 
-def change_of(cluster: Sequence[Found], manifest: Sequence[Found]) -> Change:
+def plan_change(cluster: Sequence[Found], manifest: Sequence[Found]) -> Change:
     """Sort the objects. Those of the manifest replace those of the cluster, but a claim that exists keeps its volume."""
     present = {entry.ref: entry for entry in cluster if not is_finished(entry)}
-    present |= {entry.ref: entry for entry in missing_replica_sets([*present.values()])}
-    workloads = [_as_written(entry) for entry in scaled(manifest, _replicas([*present.values()])) if template_of(entry.value)]
-    workloads = [_succeeding(entry, present) for entry in {entry.ref: entry for entry in workloads}.values()]
-    present |= {entry.ref: entry for entry in missing_replica_sets([*present.values(), *workloads])}
+    present |= {entry.ref: entry for entry in infer_replica_sets([*present.values()])}
+    workloads = [
+        _strip_server_fields(entry)
+        for entry in resolve_replicas(manifest, _count_replicas([*present.values()]))
+        if find_pod_template(entry.value)
+    ]
+    workloads = [_inherit_identity(entry, present) for entry in {entry.ref: entry for entry in workloads}.values()]
+    present |= {entry.ref: entry for entry in infer_replica_sets([*present.values(), *workloads])}
     volumes = []
     for entry in manifest:
         if entry.kind.name in (CLAIM, VOLUME) and not entry.is_saved:
             if entry.ref not in present:
                 volumes.append(entry)
-        elif not template_of(entry.value) and (entry.kind.name != CLAIM or entry.ref not in present):
+        elif not find_pod_template(entry.value) and (entry.kind.name != CLAIM or entry.ref not in present):
             present[entry.ref] = entry
     own = {entry.ref for entry in workloads}
     present = {ref: entry for ref, entry in present.items() if ref not in own}
-    own |= {ref for ref, entry in present.items() if ref.kind == "ReplicaSet" and controller_of(entry.value) in own}
+    own |= {ref for ref, entry in present.items() if ref.kind == "ReplicaSet" and find_controller_ref(entry.value) in own}
     namespaces = {"", *[entry.ref.namespace for entry in (*workloads, *volumes)]}
     with_quota = {ref.namespace for ref in present if ref.kind == "ResourceQuota"}
     has_daemons = any(entry.kind.name == "DaemonSet" for entry in workloads)
@@ -68,8 +79,8 @@ def change_of(cluster: Sequence[Found], manifest: Sequence[Found]) -> Change:
             return found.value["spec"].get("claimRef", {}).get("namespace", "") in namespaces
         if kind in ("Namespace", "Node"):
             return name in namespaces if kind == "Namespace" else has_daemons
-        is_read = kind in (*SETTINGS, CLAIM) or (kind == "Pod" and namespace in with_quota)
-        return namespace in namespaces and (is_read or controller_of(found.value) in own)
+        is_read = kind in (*ADMISSION_KINDS, CLAIM) or (kind == "Pod" and namespace in with_quota)
+        return namespace in namespaces and (is_read or find_controller_ref(found.value) in own)
 
     stored = {ref: entry for ref, entry in present.items() if is_stored(entry)}
     return Change(workloads, volumes, [*stored.values()], [entry for ref, entry in present.items() if ref not in stored])
@@ -88,7 +99,7 @@ def apply(server: Alone, found: Found) -> None:
     uid = found.value["metadata"].get("uid")
     response = admission.create(server, found.kind, found.value, is_dry=bool(uid))
     if response.code >= 300:
-        raise admission.rejection(found, response)
+        raise admission.make_rejection_error(found, response)
     if uid:
         # Pods of a DaemonSet count as updated if they have the generation in this annotation.
         annotations = response.body["metadata"].get("annotations", {}) | {TEMPLATE_GENERATION: "0"}
@@ -97,18 +108,18 @@ def apply(server: Alone, found: Found) -> None:
         admission.store(server, found._replace(value=response.body | {"metadata": metadata, "status": status}))
 
 
-def _replicas(cluster: Sequence[Found]) -> dict[Ref, int]:
+def _count_replicas(cluster: Sequence[Found]) -> dict[Ref, int]:
     """Return the replicas of each workload. A dump may lack a Deployment, and then those of its ReplicaSets are summed."""
     of_sets: Counter[Ref] = Counter()
     for found in cluster:
-        if found.kind.name == "ReplicaSet" and (owner := controller_of(found.value)):
+        if found.kind.name == "ReplicaSet" and (owner := find_controller_ref(found.value)):
             of_sets[owner] += found.value["spec"]["replicas"]
-    return dict(of_sets) | replicas_of(cluster)
+    return dict(of_sets) | collect_replicas(cluster)
 
 
-def _as_written(found: Found) -> Found:
+def _strip_server_fields(found: Found) -> Found:
     """Remove from a workload what a server has set. A CronJob becomes one of its Jobs, and a Job loses its deadline."""
-    metadata = {name: content for name, content in found.value["metadata"].items() if name not in OF_SERVER}
+    metadata = {name: content for name, content in found.value["metadata"].items() if name not in SERVER_METADATA}
     kind = found.kind
     spec = found.value["spec"]
     if kind.name == "CronJob":
@@ -121,12 +132,12 @@ def _as_written(found: Found) -> Found:
     return Found(kind, {"apiVersion": kind.api_version, "kind": kind.name, "metadata": metadata, "spec": spec}, found.origin)
 
 
-def _succeeding(workload: Found, cluster: Mapping[Ref, Found]) -> Found:
+def _inherit_identity(workload: Found, cluster: Mapping[Ref, Found]) -> Found:
     """Give a workload the UID and status of its earlier version, which is in the dump or in its dependents' references."""
     if "replicas" not in workload.value["spec"] and workload.kind.name != "DaemonSet":
         return workload
     earlier: Object = cluster[workload.ref].value if workload.ref in cluster else {"metadata": {}}
-    owned = (found.value["metadata"] for found in cluster.values() if controller_of(found.value) == workload.ref)
+    owned = (found.value["metadata"] for found in cluster.values() if find_controller_ref(found.value) == workload.ref)
     named = (owner["uid"] for dependent in owned for owner in dependent["ownerReferences"] if owner.get("controller"))
     uid = next(named, None) or earlier["metadata"].get("uid") or "-".join(workload.ref)
     metadata = workload.value["metadata"] | {"uid": uid}

@@ -22,15 +22,15 @@ from kubeproof.impl.scheduler.plugins import PLUGINS
 
 
 @contextmanager
-def configured(config: str | None, plugins: str | None, limits: Limits) -> Iterator[Configuration]:
+def load_configuration(config: str | None, plugins: str | None, limits: Limits) -> Iterator[Configuration]:
     """Read a configuration, if there is one, and the plugins in a Python file. Raises InvalidInput.
 
     Without a configuration, all these plugins are enabled in addition to the default ones. Their module stays imported while the
     context lasts, and an error that they raise there names their line.
     """
     with ExitStack() as stack:
-        custom = _plugins(plugins, stack) if plugins else {}
-        value = _read_value(config, limits) if config else _enabling(custom)
+        custom = _import_plugins(plugins, stack) if plugins else {}
+        value = _read_value(config, limits) if config else _enable_all(custom)
         try:
             configuration = read(value, {**PLUGINS, **custom})
         except InvalidConfiguration as error:
@@ -45,19 +45,19 @@ def _read_value(path: str, limits: Limits) -> Any:
     return values[0]
 
 
-def _enabling(plugins: Mapping[str, type[Plugin]]) -> Any:
+def _enable_all(plugins: Mapping[str, type[Plugin]]) -> Any:
     """Return a configuration that adds these plugins to the default profile."""
     everywhere = {"enabled": [{"name": name} for name in plugins]}
     return {"apiVersion": API_VERSION, "kind": KIND, "profiles": [{"plugins": {"multiPoint": everywhere}}]}
 
 
-def _plugins(path: str, stack: ExitStack) -> Mapping[str, type[Plugin]]:
+def _import_plugins(path: str, stack: ExitStack) -> Mapping[str, type[Plugin]]:
     """Import a Python file, and return the plugin classes that it defines, by name."""
     from kubeproof.conformance.explore.own_file import MODULE, File  # it imports numpy, which would slow the start of serve
 
     if not path.endswith(".py"):
         raise InvalidInput(path, None, "expected a Python file, FILE.py")
-    module = stack.enter_context(File(Path(path)).imported())
+    module = stack.enter_context(File(Path(path)).import_temporarily())
     classes = [value for value in vars(module).values() if isinstance(value, type) and value.__module__ == MODULE]
     plugins = {cls.name: cls for cls in classes if issubclass(cls, Plugin) and isinstance(getattr(cls, "name", None), str)}
     if not plugins:

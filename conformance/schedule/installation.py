@@ -21,7 +21,7 @@ from kubeproof.conformance.schedule.applying import Change, apply, prepare
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -47,7 +47,7 @@ from kubeproof.impl.scheduler.framework import Decision, NodeInfo, ObjectInfo, P
 from kubeproof.impl.scheduler.plugins.claims import class_name
 from kubeproof.impl.scheduler.plugins.volume_binding import VolumeBinding
 
-BEGIN = 4_102_444_800.0
+START_TIME = 4_102_444_800.0
 """The year 2100: all pods of a dump have been ready for long."""
 ROUND_S = 1001
 """Longer than any controller waits before it tries again."""
@@ -75,7 +75,7 @@ class Installed:
     """The pods of the workloads that were running before, and still are."""
 
 
-def snapshot_of(objects: Iterable[Found]) -> Snapshot:
+def build_snapshot(objects: Iterable[Found]) -> Snapshot:
     """Return the scheduler's snapshot of a cluster."""
     lists: dict[str, list[Object]] = {}
     for found in objects:
@@ -93,13 +93,13 @@ class _Installation:
         self._change = change
         self._decide = decide
         self._limits = limits
-        self._now = BEGIN
+        self._now = START_TIME
         self._pending = 0
         self._result = Installed()
         self._server = Alone(lambda: timestamp(self._now), Random(0), libraries=LIBRARIES, settings=Settings(release=release))
         self._workloads = {found.ref: number for number, found in enumerate(change.workloads)}
         self._running = {found.ref for found in change.stored if found.kind.name == "Pod" and found.value["spec"].get("nodeName")}
-        self._fixed = snapshot_of([*change.others, *[found for found in change.stored if found.kind.name != "Pod"]])
+        self._fixed = build_snapshot([*change.others, *[found for found in change.stored if found.kind.name != "Pod"]])
         controllers = [DEPLOYMENT, DAEMON_SET, JOB, EPHEMERAL_VOLUME, volume_binder(DEFAULT)]
         controllers += [make(AS_RELEASED) for make in (replica_set, replication_controller, stateful_set)]
         # The quota controller watches every kind, which is slow, so it runs only if there is a quota.
@@ -121,7 +121,7 @@ class _Installation:
             self._result.rejections.clear()
             self._processes.converge()
             quiet_rounds = 0 if self._remove_deleted() or self._place_pending() else quiet_rounds + 1
-        pods = {pod.uid: (workload, pod) for workload, pod in self._pods() if workload}
+        pods = {pod.uid: (workload, pod) for workload, pod in self._list_pods() if workload}
         self._result.kept = [(ref, pod) for uid, (ref, pod) in pods.items() if uid not in self._result.attempts]
         self._result.attempts = {uid: attempt for uid, attempt in self._result.attempts.items() if uid in pods}
         return self._result
@@ -139,25 +139,25 @@ class _Installation:
             value = json.loads(request.body)
             value["metadata"]["namespace"] = requests.collection_of(request.path)[1]
             reason = conceal_rejection(response.body["message"])
-            self._result.rejections.setdefault(self._workload_of(value) or self._user_of(value), reason)
+            self._result.rejections.setdefault(self._find_workload(value) or self._guess_claim_owner(value), reason)
         if resource == PODS and response.code == 201:
             self._pending += 1
         return response
 
-    def _workload_of(self, value: Object) -> Ref | None:
+    def _find_workload(self, value: Object) -> Ref | None:
         metadata = value["metadata"]
-        ref = controller_of(value) or Ref("Pod", metadata["namespace"], metadata.get("name", ""))
+        ref = find_controller_ref(value) or Ref("Pod", metadata["namespace"], metadata.get("name", ""))
         if ref not in self._workloads and ref.kind == "ReplicaSet" and (owner := self._manager.view.get(REPLICA_SETS, ref[1:])):
-            return self._workload_of(owner)
+            return self._find_workload(owner)
         return ref if ref in self._workloads else None
 
-    def _user_of(self, claim: Object) -> Ref:
+    def _guess_claim_owner(self, claim: Object) -> Ref:
         """Return the workload with the longest name that is part of a claim's name, as that of its StatefulSet or pod is."""
         name = claim["metadata"].get("name", "")
         return max(self._workloads, key=lambda ref: len(ref.name) if ref.name in name else 0)
 
-    def _pods(self) -> Iterator[tuple[Ref | None, PodInfo]]:
-        return ((self._workload_of(pod), PodInfo(pod)) for pod in self._manager.view.all(PODS))
+    def _list_pods(self) -> Iterator[tuple[Ref | None, PodInfo]]:
+        return ((self._find_workload(pod), PodInfo(pod)) for pod in self._manager.view.all(PODS))
 
     # ---- the scheduler
 
@@ -165,14 +165,14 @@ class _Installation:
         """Decide about each pod that has no node, as the queue orders them. Returns whether one has got a node."""
         placed = []
         pending = []
-        for workload, pod in self._pods():
+        for workload, pod in self._list_pods():
             attempt = self._result.attempts.get(pod.uid)
             is_placed = attempt.decision.node if attempt else Ref("Pod", *pod.key) in self._running and _is_old(pod)
             if workload and not is_placed:
                 pending.append((workload, pod))
             else:
                 placed.append(pod)
-        snapshot = self._snapshot(placed)
+        snapshot = self._take_snapshot(placed)
         self._pending = len(pending)
         for workload, pod in sorted(pending, key=lambda entry: (-entry[1].priority, self._workloads[entry[0]])):
             self._limits.check()
@@ -183,7 +183,7 @@ class _Installation:
                 self._pending -= 1
         return self._pending < len(pending)
 
-    def _snapshot(self, pods: Iterable[PodInfo]) -> Snapshot:
+    def _take_snapshot(self, pods: Iterable[PodInfo]) -> Snapshot:
         nodes = dict(self._fixed.nodes)
         for pod in pods:
             if pod.node_name in nodes:
@@ -215,7 +215,7 @@ class _Installation:
         return snapshot.with_node(node.with_pod(PodInfo(bound.body)))
 
     def _remove_deleted(self) -> bool:
-        deleted = [pod for workload, pod in self._pods() if workload and pod.is_terminating]
+        deleted = [pod for workload, pod in self._list_pods() if workload and pod.is_terminating]
         for pod in deleted:
             path = PODS.path(*pod.key)
             self._server.handle(requests.merge(path, {"metadata": {"finalizers": None}}))
@@ -225,7 +225,7 @@ class _Installation:
 
 def _is_old(pod: PodInfo) -> bool:
     """Whether a pod comes from the dump. Its name does not tell, since a StatefulSet reuses names."""
-    return bool(pod.object["metadata"].get("creationTimestamp", "") < timestamp(BEGIN))
+    return bool(pod.object["metadata"].get("creationTimestamp", "") < timestamp(START_TIME))
 
 
 def _provision(claim: ObjectInfo, node: NodeInfo) -> Request:

@@ -25,15 +25,15 @@ from kubeproof.conformance.run.details.placement import (
     PreemptionCandidate,
 )
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.schedule.applying import change_of
-from kubeproof.conformance.schedule.configuration import configured
-from kubeproof.conformance.schedule.installation import Attempt, Installed, install, snapshot_of
-from kubeproof.conformance.systems.kubernetes.inputs.admission import invalid
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, template_of
+from kubeproof.conformance.schedule.applying import plan_change
+from kubeproof.conformance.schedule.configuration import load_configuration
+from kubeproof.conformance.schedule.installation import Attempt, Installed, build_snapshot, install
+from kubeproof.conformance.systems.kubernetes.inputs.admission import make_object_error
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.framework import (
     CycleState,
@@ -91,32 +91,33 @@ def place(
     started = time.perf_counter()
     decoder = Decoder(is_strict=False, release=release)
     try:
-        cluster = decoder.decoded(read_manifests(files, limits))
-        manifest = _manifest(wanted, cluster, decoder, limits)
+        cluster = decoder.decode_all(read_manifests(files, limits))
+        manifest = _read_wanted(wanted, cluster, decoder, limits)
         if not any(found.kind.name == "Node" for found in (*cluster, *manifest)):
             raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
-        workloads = [found for found in manifest if template_of(found.value)]
-        with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
+        workloads = [found for found in manifest if find_pod_template(found.value)]
+        with redirect_stdout(sys.stderr), load_configuration(config, plugins, limits) as configuration:
             profiles = [
                 profile._replace(bugs=CORRECT) if without_bugs else profile
                 for profile in configuration.with_release(release).profiles
             ]
             decide = partial(_decide, wanted, profiles)
             if len(workloads) == 1 and _is_admitted_pod(workloads[0], cluster):
-                installed = _placed_anew(workloads[0], [*cluster, *manifest], decide)
+                installed = _reschedule(workloads[0], [*cluster, *manifest], decide)
             else:
-                change = change_of(cluster, manifest)
+                change = plan_change(cluster, manifest)
                 installed = install(change, decide, limits, release)
                 workloads = change.workloads
         limits.check()
     except LimitReached as limit:
         return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - started)
-    verdict, texts, example = _judged(installed, workloads)
-    omissions = _omissions(installed, [*cluster, *manifest], decoder)
+    verdict, texts, example = _reach_verdict(installed, workloads)
+    omissions = _list_omissions(installed, [*cluster, *manifest], decoder)
     message = " ".join([texts[0], *[f"({note})" for note in (*texts[1:], *omissions)]])
     details = _explain_decision(example) if example else PlacementDetails()
     details.pods = [
-        PlacedPod(str(attempt.workload), _name(attempt), attempt.decision.node or None) for attempt in installed.attempts.values()
+        PlacedPod(str(attempt.workload), _name_pod(attempt), attempt.decision.node or None)
+        for attempt in installed.attempts.values()
     ]
     details.release = release.label
     details.ignored = dict(decoder.ignored)
@@ -127,20 +128,20 @@ def place(
 # ---- what is placed
 
 
-def _manifest(wanted: str, cluster: Sequence[Found], decoder: Decoder, limits: Limits) -> list[Found]:
+def _read_wanted(wanted: str, cluster: Sequence[Found], decoder: Decoder, limits: Limits) -> list[Found]:
     """Return the objects in a file or folder, or the cluster's pod [NAMESPACE/]NAME, by default in the namespace default."""
     pods = {"/".join(pod.ref[1:]): pod for pod in cluster if pod.kind.name == "Pod"}
     given = wanted.removeprefix("pod/")  # as `kubectl get -o name` prints it
     name = given if "/" in given else f"default/{given}"
     if wanted == "-" or os.path.isfile(wanted) or (name not in pods and os.path.isdir(wanted)):
-        found = replace(decoder, is_strict=True).decoded(read_manifests([wanted], limits))
-        if not any(template_of(entry.value) for entry in found):
-            kinds = listed(dict.fromkeys(entry.kind.name for entry in found)) or "none"
+        found = replace(decoder, is_strict=True).decode_all(read_manifests([wanted], limits))
+        if not any(find_pod_template(entry.value) for entry in found):
+            kinds = join_with_and(dict.fromkeys(entry.kind.name for entry in found)) or "none"
             raise InvalidInput(wanted, None, f"expected a Pod, or an object with the template of one, got {kinds}")
         return found
     if name not in pods:
         elsewhere = [other for other in pods if other.endswith(f"/{given}")]
-        hint = f", did you mean {' or '.join(elsewhere[:3])}?" if elsewhere else similar(name, pods)
+        hint = f", did you mean {' or '.join(elsewhere[:3])}?" if elsewhere else suggest_similar(name, pods)
         raise InvalidInput("--pod", None, f"expected a file or a pod of the cluster, got {given}{hint}")
     return [pods[name]._replace(is_saved=True)]
 
@@ -151,12 +152,12 @@ def _is_admitted_pod(found: Found, cluster: Iterable[Found]) -> bool:
     return found.kind.name == "Pod" and found.is_saved and is_known
 
 
-def _placed_anew(found: Found, cluster: Iterable[Found], decide: Callable[[PodInfo, Snapshot], Decision]) -> Installed:
+def _reschedule(found: Found, cluster: Iterable[Found], decide: Callable[[PodInfo, Snapshot], Decision]) -> Installed:
     """Decide about a pod of the cluster as if it had no node yet."""
     spec = {name: content for name, content in found.value["spec"].items() if name != "nodeName"}
     pod = found.value | {"spec": spec, "status": {} if "nodeName" in found.value["spec"] else found.value.get("status", {})}
     others = {other.ref: other for other in cluster if other.ref != found.ref}
-    return Installed({"": Attempt(found.ref, decide(PodInfo(pod), snapshot_of(others.values())))})
+    return Installed({"": Attempt(found.ref, decide(PodInfo(pod), build_snapshot(others.values())))})
 
 
 def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Snapshot) -> Decision:
@@ -176,29 +177,29 @@ def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Sn
 # ---- the result
 
 
-def _judged(installed: Installed, workloads: Sequence[Found]) -> tuple[Verdict, list[str], Attempt | None]:
+def _reach_verdict(installed: Installed, workloads: Sequence[Found]) -> tuple[Verdict, list[str], Attempt | None]:
     """Return the verdict, its message and notes, and the decision to explain: the first unschedulable pod, or the first pod."""
     attempts = [*installed.attempts.values()]
     for workload in workloads:
         if workload.ref in installed.rejections and not any(ref == workload.ref for ref, _ in (*attempts, *installed.kept)):
-            raise invalid(workload, f"the API server rejects what it creates: {installed.rejections[workload.ref]}")
-    counts = [text for workload in workloads for text in _counted(workload, installed, is_named=len(workloads) > 1)]
+            raise make_object_error(workload, f"the API server rejects what it creates: {installed.rejections[workload.ref]}")
+    counts = [text for workload in workloads for text in _describe_count(workload, installed, is_named=len(workloads) > 1)]
     pending = [attempt for attempt in attempts if not attempt.decision.node]
     pending.sort(key=lambda attempt: _awaits_volume(attempt.decision))
     if pending and not _awaits_volume(pending[0].decision):
-        return Verdict.VIOLATED, [_message(pending[0]), *counts], pending[0]
+        return Verdict.VIOLATED, [_describe_attempt(pending[0]), *counts], pending[0]
     if installed.rejections:
         ref, reason = next(iter(installed.rejections.items()))
         return Verdict.VIOLATED, [f"the API server rejects a pod of {ref}: {reason}", *counts], None
     if pending:
         note = "the provisioner chooses the zone of a new volume before the pod is scheduled"
-        return Verdict.UNKNOWN, [_message(pending[0]), *counts, note], pending[0]
+        return Verdict.UNKNOWN, [_describe_attempt(pending[0]), *counts, note], pending[0]
     if not attempts:
-        return Verdict.HOLDS, [f"{listed(str(workload.ref) for workload in workloads)}: no new pod is created"], None
-    return Verdict.HOLDS, [_message(attempts[0]), *counts], attempts[0]
+        return Verdict.HOLDS, [f"{join_with_and(str(workload.ref) for workload in workloads)}: no new pod is created"], None
+    return Verdict.HOLDS, [_describe_attempt(attempts[0]), *counts], attempts[0]
 
 
-def _counted(workload: Found, installed: Installed, *, is_named: bool) -> Iterator[str]:
+def _describe_count(workload: Found, installed: Installed, *, is_named: bool) -> Iterator[str]:
     """Yield how many of a workload's new replicas were placed, unless it is the only workload and has at most one."""
     decisions = [attempt.decision for attempt in installed.attempts.values() if attempt.workload == workload.ref]
     versions = {tuple(map(decision.state.pod.labels.get, VERSION_LABELS)) for decision in decisions}
@@ -221,20 +222,20 @@ def _awaits_volume(decision: Decision) -> bool:
     )
 
 
-def _name(attempt: Attempt) -> str:
+def _name_pod(attempt: Attempt) -> str:
     """Return a pod's name for the result. A pod with a generated name is named after its workload."""
     pod = attempt.decision.state.pod
     return f"{pod.namespace}/{pod.name if attempt.workload.kind in ('Pod', 'StatefulSet') else attempt.workload.name}"
 
 
-def _message(attempt: Attempt) -> str:
+def _describe_attempt(attempt: Attempt) -> str:
     decision = attempt.decision
     text = decision.message
     preemption = decision.post_filter and decision.post_filter.chosen
     if decision.node:
         named = decision.best[:NAMED_MAX]
         others = len(decision.best) - NAMED_MAX
-        text = f"{_name(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
+        text = f"{_name_pod(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif preemption:
         text += (
             f" Evicting {', '.join(['/'.join(victim.key) for victim in preemption.victims])} frees capacity on {preemption.node}."
@@ -242,7 +243,7 @@ def _message(attempt: Attempt) -> str:
     return text
 
 
-def _omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder) -> Iterator[str]:
+def _list_omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder) -> Iterator[str]:
     """Yield what the files lack although the decisions may depend on it, and what they contain that was ignored."""
     specs = json.dumps([attempt.decision.state.pod.spec for attempt in installed.attempts.values()])
     needed = ["pods", *[resource for field, resources in NEEDED.items() if f'"{field}"' in specs for resource in resources]]
@@ -251,7 +252,7 @@ def _omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder)
         yield f"the files have no {', '.join(missing)}"
     namespaces = sorted({found.ref.namespace for found in objects if found.kind.name == "Pod" and found.is_saved})
     if "namespaces" not in present and "kube-system" in namespaces and len(namespaces) <= 2:  # `cluster-info dump` without -A
-        yield f"the files have no pods outside of {listed(namespaces)}"
+        yield f"the files have no pods outside of {join_with_and(namespaces)}"
     if ignored := decoder.ignored + Counter({"hook of Helm": len(decoder.hooks)}):
         yield f"ignored: {', '.join([f'{count} {kind}' for kind, count in sorted(ignored.items())])}"
     yield from [*decoder.remarks.values()][:NAMED_MAX]
@@ -266,20 +267,20 @@ def _explain_decision(attempt: Attempt) -> PlacementDetails:
         if decision.scores
     }
     return PlacementDetails(
-        pod=_name(attempt),
+        pod=_name_pod(attempt),
         node=decision.node or None,
         best=[*decision.best],
-        refused={name: _refusal(status) for name, status in decision.rejected.items()},
+        refused={name: _describe_rejection(status) for name, status in decision.rejected.items()},
         scores=scores,
-        preemption=_preemption(decision),
+        preemption=_describe_preemption(decision),
     )
 
 
-def _refusal(status: Status) -> NodeRejection:
+def _describe_rejection(status: Status) -> NodeRejection:
     return NodeRejection(status.plugin or None, status.code.value, [*status.reasons])
 
 
-def _preemption(decision: Decision) -> Preemption | None:
+def _describe_preemption(decision: Decision) -> Preemption | None:
     """Return the chosen node and all nodes on which evictions would help, or None if the pod fits or nothing helps."""
     result = decision.post_filter
     if result is None or result.chosen is None:

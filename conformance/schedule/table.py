@@ -19,7 +19,7 @@ ALIKE_MAX = 20
 WORD = re.compile(r"[A-Z]?[a-z]+")
 
 
-def table(details: PlacementDetails) -> list[str]:
+def format_table(details: PlacementDetails) -> list[str]:
     """Return the lines of the table. Plugins that give 0 to all nodes get no column."""
     scores = details.scores
     if scores is UNSET:  # No pod has reached the scheduler.
@@ -31,19 +31,19 @@ def table(details: PlacementDetails) -> list[str]:
     # To keep the columns narrow, a plugin's name gets a line for each word, aligned at the bottom.
     padded = [[""] * (height - len(words)) + words for words in heads]
     rows = [list(line) for line in zip(*padded, strict=True)]
-    for node, verdict in _verdicts(details):
+    for node, verdict in _list_verdicts(details):
         rows.append([node, *[str(scores[node].get(name, 0)) if node in scores else "" for name in columns], verdict])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return [_aligned(row, widths) for row in rows]
+    return [_align(row, widths) for row in rows]
 
 
-def _aligned(row: Sequence[str], widths: Sequence[int]) -> str:
+def _align(row: Sequence[str], widths: Sequence[int]) -> str:
     """Join the cells of a row, with the scores aligned to the right."""
     scores = [cell.rjust(width) for cell, width in zip(row[1:-1], widths[1:-1], strict=True)]
     return "  ".join([row[0].ljust(widths[0]), *scores, row[-1]]).rstrip()
 
 
-def _verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:
+def _list_verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:
     """Yield each node with its verdict: those that fit, then those on which evictions help, then the others."""
     scores = details.scores or {}
     for node in sorted(scores, key=lambda name: -scores[name]["total"]) or filter(None, [details.node]):

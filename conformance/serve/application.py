@@ -12,11 +12,19 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from hmac import compare_digest
 from typing import TYPE_CHECKING, Any, Protocol
 
-from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
+from kubeproof.conformance.serve.http import (
+    Receive,
+    Send,
+    encode_json,
+    read_request_body,
+    send_head,
+    send_response,
+    wait_until_closed,
+)
 from kubeproof.conformance.serve.notes import note
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.serve.websocket import TEXT, WebSocket, is_websocket
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json, is_yaml
 from kubeproof.impl.apiserver import impersonation, unimplemented
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -41,19 +49,19 @@ class OpenWatch(Protocol):
     def close(self) -> None: ...
 
 
-class Answers(Protocol):
+class RequestHandler(Protocol):
     """Responds to requests. The number of a request connects it with the events of its watch."""
 
-    async def answer(self, request: Request) -> tuple[int, Response]: ...
+    async def respond(self, request: Request) -> tuple[int, Response]: ...
 
-    def events(self, number: int, watch: Any, *, with_bookmark: bool = False) -> list[Event]: ...
+    def take_events(self, number: int, watch: Any, *, with_bookmark: bool = False) -> list[Event]: ...
 
 
 class Application:
     """Passes requests to a handler, and sends the events of watches as they happen."""
 
     def __init__(
-        self, handler: Answers, token: str, streams: PodStreams | None = None, warn: Callable[[str], None] = note
+        self, handler: RequestHandler, token: str, streams: PodStreams | None = None, warn: Callable[[str], None] = note
     ) -> None:
         self._handler = handler
         self._streams = streams
@@ -66,15 +74,15 @@ class Application:
 
     async def __call__(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
         """Serve one request."""
-        headers = _headers(scope["headers"])
+        headers = _decode_headers(scope["headers"])
         for name in UNUSED_CREDENTIALS:
             headers.pop(name, None)
         url = f"{scope['raw_path'].decode('latin-1')}?{scope['query_string'].decode('latin-1')}".rstrip("?")
         try:
             self._authenticate(scope, headers)
-            body = await _json_body(receive, headers.get("content-type", ""))
+            body = await _read_json_body(receive, headers.get("content-type", ""))
             request = Request.to(scope["method"], url, headers, body)
-            number, response = await self._handler.answer(request)
+            number, response = await self._handler.respond(request)
             self._note_gaps(response.warnings)
             if self._streams and await self._streams.serve(request, response.code, scope, receive, send):
                 return
@@ -117,7 +125,7 @@ class Application:
             await send({"type": "http.response.body", "body": line, "more_body": True})
 
         await send_head(send, response)
-        await self._send_events(number, response.body, _seconds(request), send_line, until_closed(receive))
+        await self._send_events(number, response.body, _read_watch_timeout(request), send_line, wait_until_closed(receive))
         await send({"type": "http.response.body"})
 
     async def _watch_over_websocket(self, number: int, request: Request, response: Response, take_over: TakeOver) -> None:
@@ -130,7 +138,7 @@ class Application:
         socket = WebSocket(reader, transport)
         try:
             socket.accept(request.headers)
-            await self._send_events(number, response.body, _seconds(request), send_line, socket.until_closed())
+            await self._send_events(number, response.body, _read_watch_timeout(request), send_line, socket.wait_until_closed())
             socket.send_close()
         finally:
             transport.close()
@@ -152,13 +160,13 @@ class Application:
             async with asyncio.timeout_at(end):
                 while not (self._is_stopping or connection.done()):
                     changed.clear()
-                    for event in self._handler.events(number, watch, with_bookmark=is_due):
-                        await send_line(encoded(event._asdict()) + b"\n")
+                    for event in self._handler.take_events(number, watch, with_bookmark=is_due):
+                        await send_line(encode_json(event._asdict()) + b"\n")
                     if watch.has_ended:
                         break
                     if is_due:
                         bookmark = watch.next_bookmark(loop.time(), end)
-                    is_due = not await _until_set(changed, bookmark)
+                    is_due = not await _wait_until_set(changed, bookmark)
         except TimeoutError:
             pass
         finally:
@@ -167,7 +175,7 @@ class Application:
             connection.cancel()
 
 
-def _headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:
+def _decode_headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:
     """Decode the headers of a request. Those of impersonation may be repeated, and name users and groups in UTF-8."""
     headers: dict[str, str] = {}
     for key, value in lines:
@@ -180,24 +188,24 @@ def _headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:
     return headers
 
 
-async def _json_body(receive: Receive, content_type: str) -> bytes:
+async def _read_json_body(receive: Receive, content_type: str) -> bytes:
     """Read a request's body, and convert YAML to JSON. That can take seconds, so it runs in a thread."""
-    body = await request_body(receive)
+    body = await read_request_body(receive)
     if not is_yaml(content_type):
         return body
     try:
-        return await asyncio.to_thread(as_json, body)
+        return await asyncio.to_thread(convert_to_json, body)
     except NotYaml as problem:
         raise bad_request(f"error converting YAML to JSON: {problem}") from None
 
 
-def _seconds(request: Request) -> int:
+def _read_watch_timeout(request: Request) -> int:
     """Return the duration of a watch in seconds."""
     given = request.query.get("timeoutSeconds", "")
     return int(given) if given.isdecimal() and int(given) else WATCH_S
 
 
-async def _until_set(event: asyncio.Event, time: float | None) -> bool:
+async def _wait_until_set(event: asyncio.Event, time: float | None) -> bool:
     """Wait for an event, but not longer than to a time of the running loop. Returns whether it was set."""
     try:
         async with asyncio.timeout_at(time):

@@ -38,7 +38,7 @@ class Cluster(NamedTuple):
 
 
 @contextmanager
-def running(options: Options, complete: Path) -> Iterator[Cluster]:
+def serve_in_background(options: Options, complete: Path) -> Iterator[Cluster]:
     """Serve during a block, and record a Run. Raises InvalidInput, also at the end if the server has failed meanwhile.
 
     The file `complete` gets the Run with all values. Its verdict counts if that of `out` is `unknown` for lack of them.

@@ -25,14 +25,14 @@ GRACE_S = 10
 POLL_S = 0.1
 
 
-class Ended(NamedTuple):
+class CommandExit(NamedTuple):
     """The exit code of a command as a shell reports it, and whether this process was told to stop meanwhile."""
 
     code: int
     was_interrupted: bool
 
 
-def run_command(command: Sequence[str], environment: Mapping[str, str]) -> Ended:
+def run_command(command: Sequence[str], environment: Mapping[str, str]) -> CommandExit:
     """Run a command, and pass signals on to it. Raises InvalidInput.
 
     In the foreground of a terminal it shares our process group, so it gets Ctrl-C without our help.
@@ -54,7 +54,7 @@ def run_command(command: Sequence[str], environment: Mapping[str, str]) -> Ended
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
-    return Ended(128 - code if code < 0 else code, bool(received) or code == -signal.SIGINT)
+    return CommandExit(128 - code if code < 0 else code, bool(received) or code == -signal.SIGINT)
 
 
 def _wait(process: subprocess.Popen[bytes], received: list[int], *, has_group: bool) -> int:

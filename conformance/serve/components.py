@@ -1,8 +1,8 @@
 """Runs the reference's controllers, scheduler and kubelets in the same process as the API server of `kubeproof serve`.
 
-They make it a whole cluster, in which a Deployment gets running pods. `control_plane` assembles the components. `Components`
-drives them in the server's event loop: after each change, when a timer is due, and once a second. They call the handler
-directly, without HTTP, and yield in between so that external clients are served.
+They make it a whole cluster, in which a Deployment gets running pods. `assemble_control_plane` assembles the components.
+`Components` drives them in the server's event loop: after each change, when a timer is due, and once a second. They call the
+handler directly, without HTTP, and yield in between so that external clients are served.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 PERIOD_S = 1
 
 
-def control_plane(
+def assemble_control_plane(
     nodes: int | Sequence[Machine],
     random: Random,
     configuration: Configuration = DEFAULT,
@@ -89,7 +89,7 @@ class Components(Processes):
             for _ in self.settle():
                 await asyncio.sleep(0)
             try:
-                async with asyncio.timeout_at(min(due, loop.time() + self._idle_s())):
+                async with asyncio.timeout_at(min(due, loop.time() + self._compute_idle_s())):
                     await self._changed.wait()
             except TimeoutError:
                 if loop.time() < due:
@@ -98,7 +98,7 @@ class Components(Processes):
                 for _ in self.sync():
                     await asyncio.sleep(0)
 
-    def _idle_s(self) -> float:
+    def _compute_idle_s(self) -> float:
         """Return the time until the next timer of a component."""
         return max(0.0, self.next_time() - self._now())
 

@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.private_files import make_private
 
@@ -39,7 +39,7 @@ class Certificate(NamedTuple):
     key: bytes
 
 
-def certificate(address: str, now: datetime, hosts: Sequence[str] = ()) -> Certificate:
+def generate_certificate(address: str, now: datetime, hosts: Sequence[str] = ()) -> Certificate:
     """Generate a certificate for a server at an IP address, which may have further DNS names."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, NAME)])
@@ -106,5 +106,5 @@ def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, toke
     if present.strip() and not present.startswith(MARK.encode()):
         raise InvalidInput("--kubeconfig", None, f"{path} exists, and was not written by kubeproof serve")
     make_private(path, "--kubeconfig")
-    with replacing(str(path), "--kubeconfig") as file:
+    with write_atomically(str(path), "--kubeconfig") as file:
         file.write((MARK + yaml.dump(content, Dumper=_DUMPER, sort_keys=False)).encode())

@@ -39,7 +39,7 @@ class Destinations(NamedTuple):
                 raise InvalidInput("--service", None, f"expected NAMESPACE/NAME=http[s]://HOST[:PORT][/PATH], got {text!r}")
             if urls.setdefault(service, url) != url:
                 raise InvalidInput("--service", None, f"expected one URL for {service}, got {urls[service]!r} and {url!r}")
-        return cls(urls, tuple(map(_network, networks)))
+        return cls(urls, tuple(map(_parse_network, networks)))
 
     def allows(self, address: str) -> bool:
         """Whether a connection may be made to an IP address."""
@@ -57,7 +57,7 @@ def _is_url(text: str) -> bool:
     return url.scheme in ("http", "https") and has_address and not (url.query or url.fragment or "@" in url.netloc)
 
 
-def _network(text: str) -> IPv4Network | IPv6Network:
+def _parse_network(text: str) -> IPv4Network | IPv6Network:
     try:
         return ip_network(text)
     except ValueError:

@@ -20,7 +20,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.serve.run_file import rejected
+from kubeproof.conformance.serve.run_file import redact_rejected_request
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.errors import internal_error
@@ -34,20 +34,20 @@ if TYPE_CHECKING:
 
 LATE_S = 3
 """Longest wait of a client for a version that the store has not reached (apiserver, pkg/storage/cacher/watch_cache.go)."""
-LATE_LOOKS = 30
+LATE_POLLS = 30
 COMPACTION_S = 300
 """Old states are removed so often, those that are younger than this excepted (kube-apiserver's default)."""
 REQUEST_S = 34
 """Longest time of a request that waits for webhooks (apiserver, pkg/endpoints/handlers/rest.go)."""
 
 
-def present() -> str:
+def read_timestamp() -> str:
     """Return the current time in the format of object metadata."""
-    return _formatted(int(time.time()))
+    return _format_second(int(time.time()))
 
 
 @lru_cache(maxsize=1)
-def _formatted(second: int) -> str:
+def _format_second(second: int) -> str:
     return datetime.fromtimestamp(second, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
@@ -107,7 +107,7 @@ class Handler:
 
     def handle(self, request: Request) -> tuple[int, Response]:
         """Respond to a request immediately, without webhooks. Also return the request's number in the trace."""
-        number, response = self._begun(request, Webhooks.SKIPPED)
+        number, response = self._start_operation(request, Webhooks.SKIPPED)
         assert isinstance(response, Response)
         return number, response
 
@@ -121,49 +121,49 @@ class Handler:
             asyncio.get_running_loop()
         except RuntimeError:
             return self.handle(request)
-        return self._begun(request, Webhooks.CALLED)
+        return self._start_operation(request, Webhooks.CALLED)
 
-    def _begun(self, request: Request, webhooks: Webhooks) -> tuple[int, Response | asyncio.Task[Response]]:
+    def _start_operation(self, request: Request, webhooks: Webhooks) -> tuple[int, Response | asyncio.Task[Response]]:
         number = next(self._numbers)
         if self._failure is None:
-            with self._writing():
+            with self._catch_write_failure():
                 now = self._clock.read()
                 operation = self._server.api.handle(request, self._server.context(webhooks))
-                outcome = self._advanced(operation, None, f"{request.method} {request.path}")
-                recorded = rejected(request) if isinstance(outcome, Response) and outcome.code == 401 else request
-                self._recording.request(number, now, recorded, skips_webhooks=webhooks is Webhooks.SKIPPED)
+                outcome = self._advance(operation, None, f"{request.method} {request.path}")
+                recorded = redact_rejected_request(request) if isinstance(outcome, Response) and outcome.code == 401 else request
+                self._recording.write_request(number, now, recorded, skips_webhooks=webhooks is Webhooks.SKIPPED)
                 if isinstance(outcome, Calls):
                     return number, self._wait(number, operation, outcome)
-                self._recording.response(number, outcome)
+                self._recording.write_response(number, outcome)
                 return number, outcome
-        return number, self._failed()
+        return number, self._make_failure_response()
 
-    def _failed(self) -> Response:
+    def _make_failure_response(self) -> Response:
         return Response(500, internal_error(str(self._failure)).status())
 
     def _wait(self, number: int, operation: Operation[Any], calls: Calls) -> asyncio.Task[Response]:
-        self._recording.calls(number, calls)
-        self._waiting[number] = task = asyncio.create_task(self._finished(number, operation, calls))
+        self._recording.write_webhook_calls(number, calls)
+        self._waiting[number] = task = asyncio.create_task(self._call_webhooks(number, operation, calls))
         return task
 
-    async def _finished(self, number: int, operation: Operation[Any], calls: Calls) -> Response:
+    async def _call_webhooks(self, number: int, operation: Operation[Any], calls: Calls) -> Response:
         """Call an operation's webhooks until it is finished. The conversion for a watch finishes without a response."""
         end = asyncio.get_running_loop().time() + REQUEST_S
         try:
             while True:
-                results = await self.webhooks.results(calls, end)
+                results = await self.webhooks.call_all(calls, end)
                 if self._failure is None:
-                    with self._writing():
-                        self._recording.results(number, calls, results)
-                        outcome = self._advanced(operation, results, f"request {number}")
+                    with self._catch_write_failure():
+                        self._recording.write_webhook_results(number, calls, results)
+                        outcome = self._advance(operation, results, f"request {number}")
                         if not isinstance(outcome, Calls):
                             if outcome is not None:
-                                self._recording.response(number, outcome)
+                                self._recording.write_response(number, outcome)
                             return outcome or Response(200)
                         calls = outcome
-                        self._recording.calls(number, calls)
+                        self._recording.write_webhook_calls(number, calls)
                         continue
-                return self._failed()
+                return self._make_failure_response()
         finally:
             del self._waiting[number]
 
@@ -172,7 +172,7 @@ class Handler:
         if self._failure:
             raise self._failure
 
-    async def until_failure(self) -> None:
+    async def wait_for_failure(self) -> None:
         """Wait until a file cannot be written, and raise InvalidInput."""
         await self._has_failed.wait()
         self.require_intact()
@@ -181,7 +181,7 @@ class Handler:
         """Report an exception in the reference's API server or in a component. The cluster keeps serving."""
         note_error(where, error)
 
-    def _advanced(self, operation: Operation[Response], results: Sequence[Result] | None, name: str) -> Response | Calls:
+    def _advance(self, operation: Operation[Response], results: Sequence[Result] | None, name: str) -> Response | Calls:
         """Run an operation until it is finished or calls webhooks, and save what it has changed."""
         try:
             outcome = self._server.run(until_calls(operation, results))
@@ -194,7 +194,7 @@ class Handler:
         return outcome
 
     @contextmanager
-    def _writing(self) -> Iterator[None]:
+    def _catch_write_failure(self) -> Iterator[None]:
         """Catch a failure to write a file in a block, and mark the server as failed. Execution continues after the block."""
         try:
             yield
@@ -202,26 +202,26 @@ class Handler:
             self._failure = failure
             self._has_failed.set()
 
-    async def answer(self, request: Request) -> tuple[int, Response]:
+    async def respond(self, request: Request) -> tuple[int, Response]:
         """Wait for the response to a request. One for a version that the store has not reached waits for it, but not for long."""
-        number, response = await self._answered(request)
-        if response.awaited_version and await self._reaches(response.awaited_version):
-            return await self._answered(request)
+        number, response = await self._run_to_response(request)
+        if response.awaited_version and await self._wait_for_version(response.awaited_version):
+            return await self._run_to_response(request)
         return number, response
 
-    async def _answered(self, request: Request) -> tuple[int, Response]:
-        number, found = self._begun(request, Webhooks.CALLED)
+    async def _run_to_response(self, request: Request) -> tuple[int, Response]:
+        number, found = self._start_operation(request, Webhooks.CALLED)
         return number, found if isinstance(found, Response) else await found
 
-    async def _reaches(self, version: int) -> bool:
+    async def _wait_for_version(self, version: int) -> bool:
         """Wait for other requests to bring the store to a version. Returns whether it was there in time."""
-        for _ in range(LATE_LOOKS):
+        for _ in range(LATE_POLLS):
             if self._server.store.store.revision >= version:
                 return True
-            await asyncio.sleep(LATE_S / LATE_LOOKS)
+            await asyncio.sleep(LATE_S / LATE_POLLS)
         return False
 
-    def events(self, number: int, watch: Watch, *, with_bookmark: bool = False) -> list[Event]:
+    def take_events(self, number: int, watch: Watch, *, with_bookmark: bool = False) -> list[Event]:
         """Return and record the events of a request's watch since the last call."""
         if self._failure:
             return []
@@ -230,11 +230,11 @@ class Handler:
         behind = watch if isinstance(watch, ConvertedWatch) and watch.is_behind else None
         if with_bookmark and not watch.has_ended and not behind:
             events.append(watch.bookmark(now))
-        with self._writing():
-            self._recording.events(number, self._clock.time, events)
+        with self._catch_write_failure():
+            self._recording.write_events(number, self._clock.time, events)
             if behind and number not in self._waiting:
                 operation: Operation[Any] = behind.catch_up()
-                if isinstance(calls := self._advanced(operation, None, f"request {number}"), Calls):
+                if isinstance(calls := self._advance(operation, None, f"request {number}"), Calls):
                     self._wait(number, operation, calls)
         return events
 
@@ -251,7 +251,7 @@ class Handler:
     def compact(self, revision: int) -> None:
         """Remove the states of the store before a revision."""
         if self._failure is None:
-            with self._writing():
-                self._recording.compaction(revision)
+            with self._catch_write_failure():
+                self._recording.write_compaction(revision)
                 self._server.run(compact(revision))
                 self._save()

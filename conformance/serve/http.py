@@ -26,7 +26,7 @@ JSON = "application/json"
 YAML = "application/yaml"
 
 
-async def request_body(receive: Receive) -> bytes:
+async def read_request_body(receive: Receive) -> bytes:
     """Read a whole body. Raises ApiError if it is too large, and ConnectionError if the client has disconnected."""
     body = bytearray()
     while True:
@@ -40,13 +40,13 @@ async def request_body(receive: Receive) -> bytes:
             return bytes(body)
 
 
-async def until_closed(receive: Receive) -> None:
+async def wait_until_closed(receive: Receive) -> None:
     """Return when the client has closed the connection."""
     while (await receive())["type"] != "http.disconnect":
         pass
 
 
-def encoded(value: Any, *, is_sorted: bool = False) -> bytes:
+def encode_json(value: Any, *, is_sorted: bool = False) -> bytes:
     """Encode a value as JSON."""
     try:
         return msgspec.json.encode(value, order="sorted" if is_sorted else None)
@@ -70,7 +70,7 @@ async def send_response(send: Send, response: Response, accept: str) -> None:
     elif response.body is not None:
         # Go compares managedFields and other raw JSON as bytes. What lists and watches read from the store is sorted already.
         media_type = JSON
-        body = encoded(response.body, is_sorted="items" not in response.body) + b"\n"
+        body = encode_json(response.body, is_sorted="items" not in response.body) + b"\n"
     if media_type:
         response = response._replace(headers={"Content-Length": str(len(body)), **response.headers})
     await send_head(send, response, media_type)

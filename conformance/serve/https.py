@@ -58,7 +58,7 @@ def serve_https(
     until: Event | None = None,
 ) -> None:
     """Serve until SIGTERM or Ctrl-C, or in another thread than the main one until an event is set."""
-    config = configuration(
+    config = configure_uvicorn(
         application,
         log_config=None if until else LOGGING,  # the logging of a process that we are a guest in stays as it is
         ssl_certfile=files.certificate,
@@ -72,7 +72,7 @@ def serve_https(
         raise server.error
 
 
-def configuration(application: Callable[..., Any], **options: Any) -> uvicorn.Config:
+def configure_uvicorn(application: Callable[..., Any], **options: Any) -> uvicorn.Config:
     """Return uvicorn's configuration for an application. `options` are passed on to it."""
     return uvicorn.Config(
         application,
@@ -101,7 +101,7 @@ def listen(address: str, port: int, option: str = "--port") -> socket.socket:
         raise InvalidInput(option, None, f"cannot listen on {address}, port {port}: {reason}") from None
 
 
-def url_of(listener: socket.socket) -> str:
+def format_listener_url(listener: socket.socket) -> str:
     """Return the URL at which clients reach a listener."""
     address, port = listener.getsockname()[:2]
     return f"https://[{address}]:{port}" if ":" in address else f"https://{address}:{port}"
@@ -131,13 +131,13 @@ class _Server(uvicorn.Server):
             signal.signal(signal.SIGHUP, self.handle_exit)
         await super().startup(sockets)
         self._task = asyncio.create_task(self._background())
-        self._task.add_done_callback(self._ended)
+        self._task.add_done_callback(self._handle_background_exit)
         self._ready()
 
     async def on_tick(self, counter: int) -> bool:
         return await super().on_tick(counter) or (self._until is not None and self._until.is_set())
 
-    def _ended(self, task: asyncio.Task[None]) -> None:
+    def _handle_background_exit(self, task: asyncio.Task[None]) -> None:
         if not task.cancelled():
             self.error = task.exception()
             self.should_exit = True

@@ -81,7 +81,7 @@ class Journal:
         backend = self.store.backend
         size = os.fstat(self._file).st_size
         try:
-            _write(self._file, Commit(_changes(backend.key), _changes(backend.meta), _changes(backend.lease)))
+            _write(self._file, Commit(_list_changes(backend.key), _list_changes(backend.meta), _list_changes(backend.lease)))
             if self._is_durable:
                 os.fsync(self._file)
         except OSError as error:
@@ -92,7 +92,7 @@ class Journal:
             raise InvalidInput("--data", None, f"{problem}; it has every acknowledged write for the next start") from error
 
 
-def _changes(bucket: Bucket[Any, Any]) -> list[tuple[Any, Any]]:
+def _list_changes(bucket: Bucket[Any, Any]) -> list[tuple[Any, Any]]:
     return [(key, bucket.now.get(key)) for key in sorted(bucket.before)]
 
 
@@ -122,7 +122,7 @@ def _read(path: Path) -> Committed:
     if not path.exists():
         return Committed((), (), ())
     buckets: tuple[dict[Any, Any], dict[Any, Any], dict[Any, Any]] = ({}, {}, {})
-    for commit in _commits(path):
+    for commit in _read_commits(path):
         changes: tuple[list[tuple[Any, Any]], ...] = (commit.key, commit.meta, commit.lease)
         for bucket, changed in zip(buckets, changes, strict=True):
             for key, value in changed:
@@ -133,7 +133,7 @@ def _read(path: Path) -> Committed:
     return Committed(*(tuple(sorted(bucket.items())) for bucket in buckets))
 
 
-def _commits(path: Path) -> Iterator[Commit]:
+def _read_commits(path: Path) -> Iterator[Commit]:
     """Yield the complete commits in the file. Raises InvalidInput if it has anything but whole and truncated commits.
 
     The last one is truncated if the server was killed before it responded. Earlier versions of kubeproof continued after a

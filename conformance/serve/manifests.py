@@ -31,10 +31,10 @@ Handle = Callable[[Request], Response]
 
 def read_manifests(paths: Iterable[str]) -> list[Manifest]:
     """Return the objects in files and folders, in the order in which they are applied. Raises InvalidInput."""
-    return in_order(map(_addressed, files.read_manifests(paths, Limits(), is_recursive=False)))
+    return sort_for_apply(map(_require_address, files.read_manifests(paths, Limits(), is_recursive=False)))
 
 
-def in_order(manifests: Iterable[Manifest]) -> list[Manifest]:
+def sort_for_apply(manifests: Iterable[Manifest]) -> list[Manifest]:
     """Return the objects in the order in which they are applied."""
     return sorted(manifests, key=_rank)
 
@@ -58,14 +58,14 @@ def message_of(response: Response) -> str:
     return " ".join(conceal_rejection(str(message)).split())
 
 
-def _addressed(manifest: Manifest) -> Manifest:
+def _require_address(manifest: Manifest) -> Manifest:
     """Check the fields of which the path of an object is made."""
     value = manifest.value
     metadata = value["metadata"] if isinstance(value.get("metadata"), dict) else {}
     names = {"apiVersion": value["apiVersion"], "kind": value["kind"], "metadata.name": metadata.get("name")}
     for field, text in (names | {"metadata.namespace": metadata.get("namespace") or "default"}).items():
         if not (text and isinstance(text, str)) or ("/" in text and field != "apiVersion"):
-            raise manifest.invalid(f"{field}: expected a name, got {files.shown(text or None)}", *field.split("."))
+            raise manifest.invalid(f"{field}: expected a name, got {files.quote_value(text or None)}", *field.split("."))
     return manifest
 
 

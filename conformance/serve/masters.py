@@ -19,14 +19,14 @@ from pathlib import Path
 from secrets import token_hex, token_urlsafe
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.record.interruption import ended_by_signals
+from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.serve.application import Application
-from kubeproof.conformance.serve.credentials import certificate, write_certificate, write_kubeconfig
-from kubeproof.conformance.serve.https import TlsFiles, listen, serve_https, url_of
+from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
+from kubeproof.conformance.serve.https import TlsFiles, format_listener_url, listen, serve_https
 from kubeproof.conformance.serve.pace import Pace, note_fault
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS
-from kubeproof.conformance.serve.run_file import open_runs, rejected
-from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
+from kubeproof.conformance.serve.run_file import open_runs, redact_rejected_request
+from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, LiveCluster, LiveOptions
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.access import Authorization, digest
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -79,8 +79,8 @@ class OpenWatch:
         """Schedule no bookmark."""
 
 
-class Master:
-    """Forwards the requests at one port to its control-plane node. It implements `Answers` of application.py."""
+class ControlPlanePort:
+    """Forwards the requests at one port to its control-plane node. It implements `RequestHandler` of application.py."""
 
     def __init__(self, cluster: LiveCluster, number: int, changed: Callable[[], None], token_key: str) -> None:
         self._cluster = cluster
@@ -88,30 +88,30 @@ class Master:
         self._changed = changed
         self._token_key = token_key
 
-    async def answer(self, request: Request) -> tuple[int, Response]:
+    async def respond(self, request: Request) -> tuple[int, Response]:
         """Wait for the response to a request."""
         credentials = request.headers.get("authorization")
         if credentials and not is_signed(credentials.partition(" ")[2].strip(), self._token_key):
-            request = rejected(request)  # the Run has the request before the server has rejected it
+            request = redact_rejected_request(request)  # the Run has the request before the server has rejected it
         response: asyncio.Future[Response] = asyncio.get_running_loop().create_future()
-        number = self._cluster.ask(self._number, request, partial(_set, response))
+        number = self._cluster.send(self._number, request, partial(_resolve, response))
         self._changed()
         found = await response
         if isinstance(found.body, RemoteWatch):
             found = found._replace(body=OpenWatch(found.body, partial(self._cluster.close, self._number, number)))
         return number, found
 
-    def events(self, _number: int, watch: OpenWatch, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
+    def take_events(self, _number: int, watch: OpenWatch, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
         """Return the events of a watch since the last call."""
         return watch.take("")
 
 
-def _set(response: asyncio.Future[Response], found: Response) -> None:
+def _resolve(response: asyncio.Future[Response], found: Response) -> None:
     if not response.done():  # the client may have gone
         response.set_result(found)
 
 
-class Front:
+class PortRouter:
     """Routes each request to the ASGI application of its port."""
 
     def __init__(self, applications: Mapping[int, Application]) -> None:
@@ -130,7 +130,7 @@ class Front:
 def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) -> None:
     """Serve until SIGTERM or Ctrl-C. `ready` gets the URL of each API server and the kubeconfig. Raises InvalidInput."""
     gc.set_threshold(*GARBAGE_THRESHOLDS)
-    with ended_by_signals(), ExitStack() as stack:
+    with interrupt_on_signals(), ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubeproof-")))
         numbers = range(options.plan.masters)
         listeners = [stack.enter_context(listen(options.address, options.port and options.port + number)) for number in numbers]
@@ -138,17 +138,17 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         file, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token_key = token_hex(32)  # one from the seed would be that of every other server with this seed
         token = token_urlsafe(32)
-        live = Live(begin_s, options.without, token_key, options.authorization, digest(token))
+        live = LiveOptions(begin_s, options.without, token_key, options.authorization, digest(token))
         cluster = LiveCluster(options.plan, live, file, note_fault, hashed)
         cluster.world.run(ELECTED_MS)
-        urls = {f"cp-{number}": url_of(listener) for number, listener in enumerate(listeners, 1)}
-        identity = certificate(options.address, datetime.now(UTC))
+        urls = {f"cp-{number}": format_listener_url(listener) for number, listener in enumerate(listeners, 1)}
+        identity = generate_certificate(options.address, datetime.now(UTC))
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, urls, identity.certificate, token)
         pace = Pace(cluster.world)
         ports = [listener.getsockname()[1] for listener in listeners]
-        masters = [Master(cluster, number, pace.look, token_key) for number in numbers]
-        front = Front({port: Application(master, token) for port, master in zip(ports, masters, strict=True)})
+        masters = [ControlPlanePort(cluster, number, pace.wake, token_key) for number in numbers]
+        front = PortRouter({port: Application(master, token) for port, master in zip(ports, masters, strict=True)})
         files = TlsFiles(*write_certificate(identity, folder))
         serve_https(front, listeners, files, lambda: ready(urls, kubeconfig), pace.run)
         cluster.stop()

@@ -23,7 +23,7 @@ class Pace:
         self._world = world
         self._changed = asyncio.Event()
 
-    def look(self) -> None:
+    def wake(self) -> None:
         """Wake the loop, since a client may have scheduled an earlier event."""
         self._changed.set()
 

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.serve.http import Receive, Send, send_head, until_closed
+from kubeproof.conformance.serve.http import Receive, Send, send_head, wait_until_closed
 from kubeproof.conformance.serve.remote_command import send_result
 from kubeproof.impl.apiserver.actions.streams import FLAGS
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
@@ -55,24 +55,24 @@ class PodStreams:
             return False
         path = found[1]
         name = request.query.get("container", "")
-        container = self._container(path, name)
+        container = self._find_container(path, name)
         if container is None:
             return False
         if found[2] == "exec":
             await self._execute(container, request, scope)
             return True
-        text = self._logs(container, request)
+        text = self._read_logs(container, request)
         await send_head(send, Response(200), "text/plain")
         await send({"type": "http.response.body", "body": text, "more_body": True})
         if request.is_set("follow") and not request.is_set("previous"):
-            closed = asyncio.ensure_future(until_closed(receive))
-            while not (self.is_stopping or closed.done()) and _is_running(self._container(path, name)):
+            closed = asyncio.ensure_future(wait_until_closed(receive))
+            while not (self.is_stopping or closed.done()) and _is_running(self._find_container(path, name)):
                 await asyncio.wait([closed], timeout=POLL_S)
             closed.cancel()
         await send({"type": "http.response.body"})
         return True
 
-    def _container(self, path: str, name: str) -> Container | None:
+    def _find_container(self, path: str, name: str) -> Container | None:
         """Return the container of this name, or the only one. Return None if no kubelet has reported it."""
         response = self._handle(Request("GET", path))
         if response.code != 200:
@@ -84,7 +84,7 @@ class PodStreams:
         pairs = ((spec, status) for spec in specs for status in statuses if spec["name"] == status["name"] == name)
         return next((Container(pod, *pair) for pair in pairs), None)
 
-    def _logs(self, container: Container, request: Request) -> bytes:
+    def _read_logs(self, container: Container, request: Request) -> bytes:
         """Return the logs of the current or the previous run (kubelet.go, validateContainerLogStatus)."""
         state = container.status.get("state", {})
         previous = container.status.get("lastState", {}).get("terminated")
@@ -98,9 +98,9 @@ class PodStreams:
             raise bad_request(f"{container} is waiting to start: {reason}")
         prefix = f"{run.get('startedAt')} " if request.is_set("timestamps") else ""
         lines = [prefix + line for line in self._stand_in.logs(container.pod, container.spec).splitlines(keepends=True)]
-        tail = _count(request.query, "tailLines")
+        tail = _parse_count(request.query, "tailLines")
         text = "".join(lines if tail is None else lines[max(0, len(lines) - tail) :])
-        return text.encode(errors="replace")[: _count(request.query, "limitBytes")]
+        return text.encode(errors="replace")[: _parse_count(request.query, "limitBytes")]
 
     async def _execute(self, container: Container, request: Request, scope: Mapping[str, Any]) -> None:
         if not _is_running(container):
@@ -119,7 +119,7 @@ def _is_running(container: Container | None) -> bool:
     return container is not None and "running" in container.status.get("state", {})
 
 
-def _count(query: Mapping[str, str], name: str) -> int | None:
+def _parse_count(query: Mapping[str, str], name: str) -> int | None:
     text = query.get(name)
     if text is not None and not re.fullmatch("[0-9]{1,18}", text):
         raise bad_request(f"{name}: expected a number that is not negative, got {text!r}")

@@ -35,7 +35,7 @@ class Protocol(HttpToolsProtocol):
         """Wrap the transport of a new connection."""
         super().connection_made(transport)
         self._tls = transport.get_extra_info("ssl_object")
-        self.transport = cast(asyncio.Transport, _Joining(transport, self.loop))
+        self.transport = cast(asyncio.Transport, _CoalescingTransport(transport, self.loop))
 
     def on_headers_complete(self) -> None:
         """Extend the scope of a request, before the application gets it."""
@@ -66,7 +66,7 @@ class Protocol(HttpToolsProtocol):
         return self._upgraded, self.transport
 
 
-class _Joining:
+class _CoalescingTransport:
     """Buffers the writes of one iteration of the event loop, and sends them together."""
 
     def __init__(self, transport: asyncio.Transport, loop: asyncio.AbstractEventLoop) -> None:

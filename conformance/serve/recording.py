@@ -14,7 +14,7 @@ from msgspec import UNSET, Raw
 
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import shown_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import encode_trace_body
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import (
     CompactArgs,
     Options,
@@ -39,10 +39,10 @@ class Recording:
         self._writer = RunWriter(file, header) if file else None
         self._begun = time.monotonic()
 
-    def request(self, number: int, now: str, request: Request, *, skips_webhooks: bool = False) -> None:
+    def write_request(self, number: int, now: str, request: Request, *, skips_webhooks: bool = False) -> None:
         """Record a request. `now` is the server's time, in the format of object metadata."""
         if self._writer:
-            body = shown_body(request.body) if request.body else UNSET
+            body = encode_trace_body(request.body) if request.body else UNSET
             args = RequestArgs(
                 number=number,
                 time=now,
@@ -55,7 +55,7 @@ class Recording:
             client = request.headers.get("user-agent", "").partition(" ")[0]
             self._writer.write(run_events.Request(actor=client or "client", time_ms=self._time_ms(), args=args))
 
-    def response(self, number: int, response: Response) -> None:
+    def write_response(self, number: int, response: Response) -> None:
         """Record the response to a request."""
         if self._writer:
             body = (
@@ -64,14 +64,14 @@ class Recording:
             args = ResponseArgs(number=number, code=response.code, body=Raw(body) if 0 < len(body) <= BODY_MAX else UNSET)
             self._writer.write(run_events.Response(actor=SERVER, time_ms=self._time_ms(), args=args))
 
-    def events(self, number: int, now: str, events: Iterable[Event]) -> None:
+    def write_events(self, number: int, now: str, events: Iterable[Event]) -> None:
         """Record events of the watch that a request has opened."""
         if self._writer:
             for event in events:
                 args = WatchEventArgs(number=number, time=now, type=event.type, object=event.object)
                 self._writer.write(run_events.WatchEvent(actor=SERVER, time_ms=self._time_ms(), args=args))
 
-    def calls(self, number: int, calls: Iterable[Call]) -> None:
+    def write_webhook_calls(self, number: int, calls: Iterable[Call]) -> None:
         """Record the webhook calls for which a request or a watch waits."""
         if self._writer:
             for call in calls:
@@ -80,14 +80,14 @@ class Recording:
                 args = run_events.WebhookRequestArgs(number=number, webhook=call.webhook, url=call.url, body=recorded)
                 self._writer.write(run_events.WebhookRequest(actor=SERVER, time_ms=self._time_ms(), args=args))
 
-    def results(self, number: int, calls: Iterable[Call], results: Iterable[Result]) -> None:
+    def write_webhook_results(self, number: int, calls: Iterable[Call], results: Iterable[Result]) -> None:
         """Record the results of webhook calls."""
         if self._writer:
             for call, result in zip(calls, results, strict=True):
                 args = run_events.WebhookResponseArgs(number=number, outcome=result.outcome, code=result.code, text=result.text)
                 self._writer.write(run_events.WebhookResponse(actor=call.webhook, time_ms=self._time_ms(), args=args))
 
-    def compaction(self, revision: int) -> None:
+    def write_compaction(self, revision: int) -> None:
         """Record that the store drops its history before a revision."""
         if self._writer:
             args = CompactArgs(revision=revision)

@@ -13,7 +13,7 @@ import zlib
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 
-from kubeproof.conformance.serve.http import encoded
+from kubeproof.conformance.serve.http import encode_json
 from kubeproof.conformance.serve.protocol import TakeOver, encode_switch
 from kubeproof.conformance.serve.websocket import BINARY, WebSocket, is_websocket
 from kubeproof.impl.apiserver.errors import bad_request
@@ -41,38 +41,40 @@ async def send_result(result: Executed, flags: Collection[str], headers: Mapping
         raise bad_request(f"unable to upgrade: expected the protocol {V4}")
     texts = {"stdout": result.stdout + result.stderr} if "tty" in flags else {"stdout": result.stdout, "stderr": result.stderr}
     contents = {name: text.encode(errors="replace") for name, text in texts.items() if name in flags}
-    contents["error"] = _status(result.exit_code)
+    contents["error"] = _encode_exit_status(result.exit_code)
     reader, transport = take_over()
     try:
         with suppress(TimeoutError, asyncio.IncompleteReadError):
             async with asyncio.timeout(TIMEOUT_S):
                 if is_websocket(headers):
-                    await _over_websocket(contents, version, headers, WebSocket(reader, transport))
+                    await _send_over_websocket(contents, version, headers, WebSocket(reader, transport))
                 else:
-                    await _over_spdy(contents, flags, reader, transport)
+                    await _send_over_spdy(contents, flags, reader, transport)
     finally:
         transport.close()
 
 
-def _status(code: int) -> bytes:
+def _encode_exit_status(code: int) -> bytes:
     if code == 0:
-        return encoded({"metadata": {}, "status": "Success"})
+        return encode_json({"metadata": {}, "status": "Success"})
     details = {"causes": [{"reason": "ExitCode", "message": str(code)}]}
     message = f"command terminated with non-zero exit code: {code}"
-    return encoded({"metadata": {}, "status": "Failure", "message": message, "reason": "NonZeroExitCode", "details": details})
+    return encode_json({"metadata": {}, "status": "Failure", "message": message, "reason": "NonZeroExitCode", "details": details})
 
 
-async def _over_websocket(contents: Mapping[str, bytes], version: str, headers: Mapping[str, str], socket: WebSocket) -> None:
+async def _send_over_websocket(
+    contents: Mapping[str, bytes], version: str, headers: Mapping[str, str], socket: WebSocket
+) -> None:
     """Send one message for each channel. Its first byte is the channel's number."""
     socket.accept(headers, version)
     for name, content in contents.items():
         socket.send(BINARY, bytes([CHANNELS[name]]) + content)
     socket.send_close()
     # A client that still sends its input would fail if the connection were closed before it has read the result.
-    await socket.until_closed()
+    await socket.wait_until_closed()
 
 
-async def _over_spdy(
+async def _send_over_spdy(
     contents: Mapping[str, bytes], flags: Collection[str], reader: asyncio.StreamReader, transport: asyncio.Transport
 ) -> None:
     """Accept the streams and send their contents. They come in client-go's order (tools/remotecommand/v2.go and v3.go)."""

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from io import FileIO
 from typing import NamedTuple
 
-from kubeproof.conformance.record.output import is_standard_output, open_named
+from kubeproof.conformance.record.output import is_standard_output, open_output_option
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.concealing.lines import ConcealedRun
@@ -44,7 +44,7 @@ class RunFile:
         raise self.failure
 
 
-class Both(NamedTuple):
+class Tee(NamedTuple):
     """Writes each line to two files."""
 
     one: LineSink
@@ -64,7 +64,7 @@ def open_run(path: str | None) -> Iterator[RunFile | None]:
         return
     mask = os.umask(0o077)  # a later chmod would not close the file for a process that has opened it meanwhile
     try:
-        file = open_named("--out", path)
+        file = open_output_option("--out", path)
     finally:
         os.umask(mask)
     with file:
@@ -87,9 +87,9 @@ def open_runs(path: str | None, complete_path: str | None) -> Iterator[tuple[Lin
             yield complete, keep
         else:
             concealed = ConcealedRun(file)
-            yield (Both(concealed, complete) if complete else concealed), concealed.values.conceal
+            yield (Tee(concealed, complete) if complete else concealed), concealed.values.conceal
 
 
-def rejected(request: Request) -> Request:
+def redact_rejected_request(request: Request) -> Request:
     """Return a request without its rejected token and its body, which may be meant for another cluster. It still gets 401."""
     return request._replace(headers={**request.headers, "authorization": "rejected"}, body=b"")

@@ -20,13 +20,13 @@ from secrets import randbits, token_urlsafe
 from threading import Event
 from typing import NamedTuple
 
-from kubeproof.conformance.record.interruption import ended_by_signals
+from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import Components
-from kubeproof.conformance.serve.credentials import NAME, certificate, write_certificate, write_kubeconfig
+from kubeproof.conformance.serve.credentials import NAME, generate_certificate, write_certificate, write_kubeconfig
 from kubeproof.conformance.serve.destinations import Destinations
-from kubeproof.conformance.serve.handler import Clock, Handler, present
-from kubeproof.conformance.serve.https import TlsFiles, listen, serve_https, url_of
+from kubeproof.conformance.serve.handler import Clock, Handler, read_timestamp
+from kubeproof.conformance.serve.https import TlsFiles, format_listener_url, listen, serve_https
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.manifests import Manifest, apply
 from kubeproof.conformance.serve.pausing import Pausing
@@ -71,7 +71,7 @@ class Options(NamedTuple):
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
     """Serve until SIGTERM or Ctrl-C. `ready` is called with the URL and the kubeconfig. Raises InvalidInput."""
-    with ended_by_signals():
+    with interrupt_on_signals():
         run(options, ready)
 
 
@@ -84,7 +84,7 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         if journal:
             stack.callback(journal.close)
         store = journal.store if journal else Server.alone()
-        clock = Clock(present)
+        clock = Clock(read_timestamp)
         seed = randbits(SEED_BITS)
         output, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token = token_urlsafe(32)
@@ -94,11 +94,11 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
             start.release = options.release
         recording = Recording(output, start)
         alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access, settings=Settings(release=options.release))
-        save = journal.sync if journal else _nothing
+        save = journal.sync if journal else _save_nothing
         save()
         handler = Handler(alone, clock, save, recording, options.webhooks)
-        url = url_of(listener)
-        identity = certificate(options.address, datetime.now(UTC))
+        url = format_listener_url(listener)
+        identity = generate_certificate(options.address, datetime.now(UTC))
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)
 
@@ -110,13 +110,13 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
             components.converge()
         handler.require_intact()
 
-        async def background() -> None:
-            await asyncio.gather(components.run(), handler.compact_regularly(), handler.until_failure())
+        async def run_background() -> None:
+            await asyncio.gather(components.run(), handler.compact_regularly(), handler.wait_for_failure())
 
         application = Application(handler, token, PodStreams(options.stand_in, alone.handle) if options.stand_in else None)
         files = TlsFiles(*write_certificate(identity, folder))
-        serve_https(application, [listener], files, lambda: ready(url, kubeconfig), background, until)
+        serve_https(application, [listener], files, lambda: ready(url, kubeconfig), run_background, until)
 
 
-def _nothing() -> None:
+def _save_nothing() -> None:
     """Without a folder there is nothing to save."""

@@ -71,7 +71,7 @@ class _Response:
         self.is_reusable = self.is_complete and self.parser.should_keep_alive()
 
 
-async def _addresses(host: str) -> Sequence[str]:
+async def _resolve_host(host: str) -> Sequence[str]:
     found = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
     return [str(entry[4][0]) for entry in found]
 
@@ -80,7 +80,7 @@ class WebhookClient:
     """Makes calls. Concurrent ones have their own connections."""
 
     def __init__(
-        self, destinations: Destinations, resolve: Resolve = _addresses, connect: Connect = asyncio.open_connection
+        self, destinations: Destinations, resolve: Resolve = _resolve_host, connect: Connect = asyncio.open_connection
     ) -> None:
         self._destinations = destinations
         self._resolve = resolve
@@ -89,15 +89,15 @@ class WebhookClient:
         self._idle: dict[tuple[object, ...], list[Streams]] = {}
         """The open connections without a call, by their address and by all that their verification has depended on."""
 
-    async def results(self, calls: Sequence[Call], end: float) -> list[Result]:
+    async def call_all(self, calls: Sequence[Call], end: float) -> list[Result]:
         """Make calls concurrently, until the loop's time `end` at the latest. A failure is a result, too."""
         if asyncio.get_running_loop().time() < end:
             with suppress(TimeoutError):
                 async with asyncio.timeout_at(end):
-                    return await asyncio.gather(*map(self._result, calls))
+                    return await asyncio.gather(*map(self._call_one, calls))
         return [Result("late", "the request has no time left") for _ in calls]
 
-    async def _result(self, call: Call) -> Result:
+    async def _call_one(self, call: Call) -> Result:
         if call.service and call.service not in self._destinations.services:
             if call.is_service_missing or not self._destinations.skips_others:
                 return unreachable(call)
@@ -105,7 +105,7 @@ class WebhookClient:
             return Result("skipped", f"no container runs behind Service {call.service}; {advice}")
         try:
             async with asyncio.timeout(call.timeout_s):
-                return await self._posted(call)
+                return await self._post(call)
         except TimeoutError:
             return Result("failed", "context deadline exceeded")
         except ssl.SSLCertVerificationError as error:
@@ -115,7 +115,7 @@ class WebhookClient:
         except (_Failed, OSError, ValueError) as error:
             return Result("failed", str(error) or "connection closed")
 
-    async def _posted(self, call: Call) -> Result:
+    async def _post(self, call: Call) -> Result:
         """Post a review, and follow redirects."""
         first = url = urlsplit(call.url)
         names = [first.hostname or ""]
@@ -131,7 +131,7 @@ class WebhookClient:
             response = await self._send(url, names if is_first else [url.hostname or ""], call, is_first, body)
             code = response.parser.get_status_code()
             if code not in (301, 302, 303, 307, 308) or not response.location:
-                return Result("responded", _text(response.body), code)
+                return Result("responded", _decode_body(response.body), code)
             url = urlsplit(urljoin(url.geturl(), response.location))
             if code < 307:  # Only 307 and 308 repeat the POST. The others turn it into a GET.
                 body = b""
@@ -143,10 +143,10 @@ class WebhookClient:
         idle = self._idle.setdefault(key, []) if self._destinations.keeps_connections else None
         if idle:
             with suppress(_Closed, ConnectionError):  # the webhook has closed it meanwhile
-                return await _exchanged(idle.pop(), url, body, idle)
-        return await _exchanged(await self._connected(url, names, call, is_first), url, body, idle)
+                return await _exchange(idle.pop(), url, body, idle)
+        return await _exchange(await self._open_connection(url, names, call, is_first), url, body, idle)
 
-    async def _connected(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
+    async def _open_connection(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
         """Connect to the first allowed address that accepts. The certificate must be valid for one of the names."""
         host = url.hostname or ""
         port = url.port or PORTS[url.scheme]
@@ -163,7 +163,11 @@ class WebhookClient:
             # The caBundle of a Service's webhook is usually filled in by an injector, which does not run here.
             is_trusted = bool(call.service) and is_first and not call.ca_bundle and ip_address(address).is_loopback
             for name in names:
-                tls = {"ssl": _tls(call.ca_bundle, is_trusted), "server_hostname": name} if url.scheme == "https" else {}
+                tls = (
+                    {"ssl": _make_tls_context(call.ca_bundle, is_trusted), "server_hostname": name}
+                    if url.scheme == "https"
+                    else {}
+                )
                 try:
                     return await self._connect(address, port, **tls)
                 except OSError as error:
@@ -175,7 +179,7 @@ class WebhookClient:
 
 
 @lru_cache(32)
-def _tls(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
+def _make_tls_context(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
     """Return a context that verifies as Go does: any certificate of the bundle may end a chain, and a CN is no host name."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
@@ -193,7 +197,7 @@ def _tls(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
     return context
 
 
-async def _exchanged(streams: Streams, url: SplitResult, body: bytes, idle: list[Streams] | None) -> _Response:
+async def _exchange(streams: Streams, url: SplitResult, body: bytes, idle: list[Streams] | None) -> _Response:
     """Send a request, read its response, and close the connection or add it to `idle`. Without a body the request is a GET."""
     reader, writer = streams
     response = _Response()
@@ -225,7 +229,7 @@ async def _exchanged(streams: Streams, url: SplitResult, body: bytes, idle: list
     return response
 
 
-def _text(body: bytes | bytearray) -> str:
+def _decode_body(body: bytes | bytearray) -> str:
     """Decode a body. One that is not JSON is truncated, since only its start is ever quoted."""
     try:
         json.loads(text := body.decode())

@@ -63,7 +63,7 @@ class WebSocket:
         """Tell the client that no message follows."""
         self.send(CLOSE, NORMAL_CLOSURE.to_bytes(2))
 
-    async def until_closed(self) -> None:
+    async def wait_until_closed(self) -> None:
         """Respond to pings and discard messages, until the client closes its side."""
         with suppress(asyncio.IncompleteReadError):
             while True:

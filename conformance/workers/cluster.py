@@ -21,9 +21,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from uuid import uuid4
 
-from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.internal_errors import keep_traceback
-from kubeproof.conformance.run.unfinished import program_digest
+from kubeproof.conformance.run.unfinished import hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.pool import Pool
@@ -39,7 +39,7 @@ SOURCES = ("models", "impl", "conformance")
 def connect(address: str) -> Any:
     """Join a running cluster, and return the module ray. Raises InvalidInput if there is none at this address."""
     if find_spec("ray") is None:
-        raise InvalidInput(OPTION, None, f"needs the extra `scale`: {how_to_get('scale')}")
+        raise InvalidInput(OPTION, None, f"needs the extra `scale`: {format_install_command('scale')}")
     if address != RUNNING:
         _require_listener(address)
     os.environ.setdefault("RAY_NUM_REDIS_GET_RETRIES", "1")  # for a program that accepts connections, but is no cluster
@@ -52,7 +52,7 @@ def connect(address: str) -> Any:
         try:
             ray.init(address=address, log_to_driver=False, logging_level=logging.ERROR)
         except Exception as error:  # of several kinds, for a program that is no cluster, or one of another version
-            raise InvalidInput(OPTION, None, f"expected a ray cluster at {address}: {_first_line(error)}") from None
+            raise InvalidInput(OPTION, None, f"expected a ray cluster at {address}: {_summarize_error(error)}") from None
     return ray
 
 
@@ -64,15 +64,15 @@ def _require_listener(address: str) -> None:
     try:
         socket.create_connection((host.strip("[]"), int(port)), CONNECT_S).close()
     except (OSError, OverflowError) as error:
-        raise InvalidInput(OPTION, None, f"expected a ray cluster at {address}: {_first_line(error)}") from None
+        raise InvalidInput(OPTION, None, f"expected a ray cluster at {address}: {_summarize_error(error)}") from None
 
 
-def _first_line(error: Exception) -> str:
+def _summarize_error(error: Exception) -> str:
     lines = str(error).strip().splitlines()
     return lines[0] if lines else type(error).__name__
 
 
-class Place(NamedTuple):
+class WorkerEnvironment(NamedTuple):
     """What a worker must share with the main process: the working and temporary folders, and the digest of the code."""
 
     current: str
@@ -81,7 +81,7 @@ class Place(NamedTuple):
 
     def prepare(self) -> None:
         """Adopt this environment in a worker. Raises InvalidInput if the worker runs another version of kubeproof."""
-        if program_digest(SOURCES) != self.program:
+        if hash_program(SOURCES) != self.program:
             raise InvalidInput(OPTION, None, f"expected the same version of kubeproof on {socket.gethostname()} as here")
         if Path(self.current).is_dir():
             os.chdir(self.current)
@@ -97,18 +97,18 @@ class Cluster(Pool["Actor"]):
         self.size = int(self._ray.cluster_resources().get("CPU", 0))
         if not self.size:
             raise InvalidInput(OPTION, None, f"expected a cluster with processors at {address}")
-        self._place = Place(str(Path.cwd()), tempfile.gettempdir(), program_digest(SOURCES))
+        self._place = WorkerEnvironment(str(Path.cwd()), tempfile.gettempdir(), hash_program(SOURCES))
 
     def gather(self, make: Callable[[int], Member]) -> Team:
         """Make a team with a member on each processor."""
-        return Gathered(self._ray, self.size, make, self._place)
+        return RayTeam(self._ray, self.size, make, self._place)
 
     def start(self, work: Callable[[Any], Any], number: int) -> Actor:
         """Start an actor, as soon as a processor is free."""
-        remote = self._ray.remote(_Serving).options(num_cpus=1)
+        remote = self._ray.remote(_TaskActor).options(num_cpus=1)
         return Actor(self._ray, remote.remote(work, self._place), number)
 
-    def ready(self, workers: Collection[Actor]) -> Iterable[Actor]:
+    def wait_for_ready(self, workers: Collection[Actor]) -> Iterable[Actor]:
         """Wait for the results of the workers."""
         by_result = {worker.result: worker for worker in workers}
         done, _ = self._ray.wait([*by_result], timeout=0.5)
@@ -133,7 +133,7 @@ class Actor:
         try:
             result, files = self._ray.get(self.result)
         except self._ray.exceptions.RayError as error:
-            raise WorkerLost(f"worker {self._number} of the cluster was lost: {_first_line(error)}") from None
+            raise WorkerLost(f"worker {self._number} of the cluster was lost: {_summarize_error(error)}") from None
         for name, content in files.items():
             Path(name).parent.mkdir(parents=True, exist_ok=True)
             Path(name).write_bytes(content)
@@ -146,10 +146,10 @@ class Actor:
     stop = close
 
 
-class _Serving:
+class _TaskActor:
     """The remote side of an `Actor`."""
 
-    def __init__(self, work: Callable[[Any], Any], environment: Place) -> None:
+    def __init__(self, work: Callable[[Any], Any], environment: WorkerEnvironment) -> None:
         self._work = work
         self._place = environment
         self._is_prepared = False
@@ -171,13 +171,13 @@ class _Serving:
         return result, written
 
 
-class Gathered:
+class RayTeam:
     """A team of actors. Results go from one to another through the object store of ray."""
 
-    def __init__(self, ray: Any, size: int, make: Callable[[int], Member], environment: Place) -> None:
+    def __init__(self, ray: Any, size: int, make: Callable[[int], Member], environment: WorkerEnvironment) -> None:
         self.size = size
         self._ray = ray
-        remote = ray.remote(_Keeping).options(num_cpus=1)
+        remote = ray.remote(_MemberActor).options(num_cpus=1)
         self._handles = [remote.remote(make, number, environment) for number in range(size)]
 
     def share(self, value: Any) -> Any:
@@ -200,7 +200,7 @@ class Gathered:
         except self._ray.exceptions.RayTaskError as error:
             raise error.cause from None
         except self._ray.exceptions.RayError as error:
-            raise WorkerLost(f"a worker of the cluster was lost: {_first_line(error)}") from None
+            raise WorkerLost(f"a worker of the cluster was lost: {_summarize_error(error)}") from None
 
     def end(self) -> None:
         """Kill the actors."""
@@ -208,10 +208,10 @@ class Gathered:
             self._ray.kill(handle)
 
 
-class _Keeping:
+class _MemberActor:
     """The remote side of one member of a team."""
 
-    def __init__(self, make: Callable[[int], Member], number: int, environment: Place) -> None:
+    def __init__(self, make: Callable[[int], Member], number: int, environment: WorkerEnvironment) -> None:
         self._make = make
         self._number = number
         self._place = environment

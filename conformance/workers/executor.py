@@ -21,7 +21,7 @@ class WorkerLost(Exception):
 class Executor(Protocol):
     """Runs independent tasks, possibly concurrently. Their results may arrive in any order."""
 
-    def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
+    def map_unordered(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
         """Yield the result of each task as soon as it is ready. A task is taken from `tasks` when its work begins.
 
         `check` is called between results and twice a second; an exception from it, or from `work`, ends everything. If a worker
@@ -32,7 +32,7 @@ class Executor(Protocol):
 class InProcess:
     """Does one task after the other in this process."""
 
-    def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
+    def map_unordered(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
         for task in tasks:
             check()
             yield work(task)

@@ -12,7 +12,7 @@ from typing import Any, Generic, Protocol, TypeVar
 
 import msgspec
 
-from kubeproof.conformance.workers.processes import Process, Processes, processes
+from kubeproof.conformance.workers.processes import Process, Processes, make_local_executor
 
 T_contra = TypeVar("T_contra", contravariant=True)
 R_co = TypeVar("R_co", covariant=True)
@@ -39,7 +39,7 @@ def fork_consumer(consumer: Consumer[T, R], item_type: Any, check: Callable[[], 
 
     msgspec encodes the items. The worker calls `check` between them. Its exceptions are raised here, and so is WorkerLost.
     """
-    pool = processes(2)
+    pool = make_local_executor(2)
     if not isinstance(pool, Processes):
         yield consumer
         return
@@ -92,7 +92,7 @@ class _Sender(Generic[T]):
         self._is_busy = True
 
     def _receive(self) -> Any:
-        while not self._pool.ready([self._worker]):
+        while not self._pool.wait_for_ready([self._worker]):
             self._check()
         result = self._worker.receive()
         if isinstance(result, Exception):

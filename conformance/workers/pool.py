@@ -50,33 +50,33 @@ class Pool(ABC, Generic[W]):
         """Start a worker."""
 
     @abstractmethod
-    def ready(self, workers: Collection[W]) -> Iterable[W]:
+    def wait_for_ready(self, workers: Collection[W]) -> Iterable[W]:
         """Return the workers that have a result or are lost. It waits for half a second at most, so that limits are checked."""
 
-    def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
+    def map_unordered(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
         """Run the tasks as `Executor` describes."""
         waiting = iter(tasks)
         numbers = count(1)
         busy: dict[W, tuple[T, int]] = {}
         lost: list[str] = []
 
-        def begin(worker: W, task: T, attempt: int) -> None:
+        def assign(worker: W, task: T, attempt: int) -> None:
             busy[worker] = task, attempt
             worker.send(task)
 
         try:
             for task in islice(waiting, self.size):
-                begin(self.start(work, next(numbers)), task, 1)
+                assign(self.start(work, next(numbers)), task, 1)
             while busy:
                 check()
-                for worker in self.ready(busy):
+                for worker in self.wait_for_ready(busy):
                     task, attempt = busy[worker]
                     try:
                         result = worker.receive()
                     except WorkerLost as reason:
                         del busy[worker]
                         if attempt < self.attempts:
-                            begin(self.start(work, next(numbers)), task, attempt + 1)
+                            assign(self.start(work, next(numbers)), task, attempt + 1)
                         else:
                             lost.append(str(reason))
                         continue
@@ -84,7 +84,7 @@ class Pool(ABC, Generic[W]):
                         raise result
                     # The worker gets its next task before the result is yielded, so that it is not idle while the caller runs.
                     for following in waiting:
-                        begin(worker, following, 1)
+                        assign(worker, following, 1)
                         break
                     else:
                         del busy[worker]

@@ -24,11 +24,11 @@ from kubeproof.conformance.workers.pool import Pool
 T = TypeVar("T")
 R = TypeVar("R")
 
-AHEAD = 3
+BACKLOG_PER_PROCESS = 3
 """The number of tasks per process that may be in flight, or wait for an earlier one."""
 
 
-def processes(count: int) -> Executor:
+def make_local_executor(count: int) -> Executor:
     """Return an executor with up to this many processes. For a count of 1, or if forking is impossible, it uses only this one."""
     # Workers are daemons, which multiprocessing allows no children.
     can_fork = "fork" in get_all_start_methods() and not current_process().daemon
@@ -54,7 +54,7 @@ def map_in_order(work: Callable[[T], R], tasks: Iterable[T], count: int, check: 
         for number, task in numbered:
             waiting[number] = task
             yield number, task
-            if len(waiting) >= AHEAD * count:
+            if len(waiting) >= BACKLOG_PER_PROCESS * count:
                 return
 
     def work_on(numbered: tuple[int, T]) -> tuple[int, R]:
@@ -64,7 +64,7 @@ def map_in_order(work: Callable[[T], R], tasks: Iterable[T], count: int, check: 
     # A round ends early if a worker is slow or lost. Otherwise all later tasks would pile up behind its own.
     for first in remaining:
         turn = first[0]
-        for number, result in processes(count).over(work_on, hand_out(chain((first,), remaining)), check):
+        for number, result in make_local_executor(count).map_unordered(work_on, hand_out(chain((first,), remaining)), check):
             results[number] = result
             while turn in results:
                 yield waiting.pop(turn), results.pop(turn)
@@ -91,7 +91,7 @@ class Process:
             return self.connection.recv()
         except (EOFError, OSError):
             self.connection.close()
-            raise WorkerLost(self._end()) from None
+            raise WorkerLost(self._describe_exit()) from None
 
     def close(self) -> None:
         """Close the pipe, and wait for the process."""
@@ -103,7 +103,7 @@ class Process:
         self._process.terminate()
         self._process.join()
 
-    def _end(self) -> str:
+    def _describe_exit(self) -> str:
         """Wait for a process that has closed its pipe, and describe how it has exited."""
         self._process.join()
         name = self._process.name
@@ -132,7 +132,7 @@ class Processes(Pool[Process]):
         theirs.close()
         return Process(ours, process)
 
-    def ready(self, workers: Collection[Process]) -> Iterable[Process]:
+    def wait_for_ready(self, workers: Collection[Process]) -> Iterable[Process]:
         """Wait for the pipes of the workers."""
         ready = wait([worker.connection for worker in workers], timeout=0.5)
         return [worker for worker in workers if worker.connection in ready]

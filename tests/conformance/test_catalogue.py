@@ -12,12 +12,12 @@ from kubeproof.conformance.catalogue import (
     MODELS,
     SIMULATIONS,
     SUBJECTS,
-    formats,
-    known_bugs,
-    map_of,
-    maps_of,
-    model_of,
-    simulation_of,
+    load_first_mapping,
+    load_formats,
+    load_known_bugs,
+    load_mappings,
+    load_model_factory,
+    load_simulation,
 )
 from kubeproof.conformance.run.format import Format
 from kubeproof.models.catalogue import NAMES
@@ -25,25 +25,25 @@ from kubeproof.models.catalogue import NAMES
 
 @pytest.mark.parametrize("name", MODELS)
 def test_models_can_be_made(name: str) -> None:
-    assert callable(model_of(name))
+    assert callable(load_model_factory(name))
 
 
 @pytest.mark.parametrize("name", MAPS)
 def test_maps_are_of_the_specification_that_they_are_listed_under(name: str) -> None:
     assert name in NAMES
-    assert {mapping.specification.name for mapping in (map_of(name), *maps_of(name))} == {name}
+    assert {mapping.specification.name for mapping in (load_first_mapping(name), *load_mappings(name))} == {name}
 
 
 def test_formats_are_recognised_by_one_row_each() -> None:
-    assert {row.name for row in formats()} >= {"run", "etcd-raft", "etcd-answers"}
+    assert {row.name for row in load_formats()} >= {"run", "etcd-raft", "etcd-answers"}
     header = b'{"kubeproof":"run","version":1,"system":"raft"}'
-    rows = [row for row in formats() if isinstance(row, Format) and row.recognises(header)]
+    rows = [row for row in load_formats() if isinstance(row, Format) and row.recognises(header)]
     assert [(row.name, row.system) for row in rows] == [("run", "raft")]
 
 
 @pytest.mark.parametrize("name", SIMULATIONS)
 def test_simulations_can_be_run_and_repeated(name: str) -> None:
-    simulation = simulation_of(name)
+    simulation = load_simulation(name)
     assert callable(simulation.simulate)
     assert simulation.remake({}) is None
 
@@ -55,4 +55,4 @@ def test_names_are_unique() -> None:
     simulations = [subject.name for subject in SUBJECTS if subject.simulation]
     for names in (bugs, models, simulations):
         assert [name for name, times in Counter(names).items() if times > 1] == []
-    assert known_bugs().keys() == {*bugs}
+    assert load_known_bugs().keys() == {*bugs}

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.catalogue import known_bugs
+from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
@@ -332,7 +332,7 @@ def test_the_server_reports_its_release(release, version):
 
 
 def test_the_table_names_what_exists():
-    assert known_bugs().keys() >= RELEASED_BUGS
+    assert load_known_bugs().keys() >= RELEASED_BUGS
     schema = json.loads(types.FILE.read_text())
     assert SUPPORTED[-1].git_version.replace("v1", "v0") in schema["about"]
     for names in GATED_FIELDS.values():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.conformance.proofs.describe import compare_with_release
-from kubeproof.conformance.proofs.mutants import result
+from kubeproof.conformance.proofs.mutants import _build_result
 from kubeproof.models.logic import LanguageError, Release, exists
 from kubeproof.models.logic.specification import Script
 from kubeproof.models.logic.teeth import Breaker, Change
@@ -17,7 +17,7 @@ TWO_TAKE = Script([("take", {"m": 0}), ("take", {"m": 1})], {})
 def check(spec, **how):
     spec.never("run", "Two members hold the lock.", **{"breaks": "one_holder", "without": ["take.is_free"], **how})
     change = Change("lock", "run")
-    return result(spec, change, Breaker({"lock": spec})(change), "")
+    return _build_result(spec, change, Breaker({"lock": spec})(change), "")
 
 
 def test_the_refused_step_is_named():

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from kubeproof.conformance.proofs import mutants, prove
-from kubeproof.conformance.proofs.describe import described
-from kubeproof.conformance.proofs.work import How
+from kubeproof.conformance.proofs.describe import describe_specification
+from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models import catalogue
 from kubeproof.models.logic import ENABLED, FALSE, TRUE, Action, LanguageError, Liveness, Real, Specification, exists, those
@@ -24,14 +24,14 @@ ONE = {"job": 1, "worker": 1}
 def results(monkeypatch):
     def prove_all(spec, wanted=None):
         monkeypatch.setattr(catalogue, "load", lambda _: spec)
-        return {each.subject.split()[1]: each for each in prove.prove([spec.name], wanted, How(), Limits())}
+        return {each.subject.split()[1]: each for each in prove.prove([spec.name], wanted, ProofOptions(), Limits())}
 
     return prove_all
 
 
 def judge(spec, name):
     change = Change(spec.name, name)
-    return mutants.result(spec, change, Breaker({spec.name: spec})(change), "")
+    return mutants._build_result(spec, change, Breaker({spec.name: spec})(change), "")
 
 
 def test_a_theorem_is_reported_with_its_assumptions_and_lemmas(results):
@@ -178,7 +178,7 @@ def test_a_step_that_uses_all_elements_is_found(results):
 
 
 def test_the_text_has_sizes_theorems_and_proofs():
-    lines = [line.strip() for line in described(build().spec)]
+    lines = [line.strip() for line in describe_specification(build().spec)]
     assert "backlog = the number of x0: job with waits(x0)" in lines
     assert {"eventually always (backlog = 0)", "rank: backlog", "for some me: worker: eventually always (up(me))"} <= set(lines)
 

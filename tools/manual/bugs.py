@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.catalogue import known_bugs
+from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.systems.etcd.simulation import bugs as etcd
 from kubeproof.conformance.systems.kubernetes.simulation import bugs as cluster
 from kubeproof.conformance.systems.raft.simulation import registry as raft
@@ -17,7 +17,7 @@ from tools.manual.scenarios import all_scenarios
 def all_bugs() -> str:
     """Return one table of the bugs of all components."""
     # The flaws of etcd-io/raft itself are options of the reference, not switches, so only the simulator declares them.
-    bugs = known_bugs() | {name: Bug(each.reference, each.kind, each.sentence) for name, each in raft.BUGS.items()}
+    bugs = load_known_bugs() | {name: Bug(each.reference, each.kind, each.sentence) for name, each in raft.BUGS.items()}
     rows = [
         (code(name), bug.reference, bug.sentence, bug.kind, code(*_scenarios(name)), "; ".join(_simulations(name)))
         for name, bug in bugs.items()

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import SUBJECTS
-from kubeproof.conformance.operators.harness.rules import OF_REFERENCE as IN_OPERATOR_TESTS
-from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
+from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
+from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS
 from kubeproof.conformance.systems.kubernetes.simulation.safety import RULES as SIMULATED
@@ -40,13 +40,17 @@ class Check(NamedTuple):
 
 def find_checks() -> Iterator[Check]:
     """Yield the checks of all commands. Those with the most general sentence come first."""
-    for rule in all_rules().values():
+    for rule in load_all_rules().values():
         yield Check(rule.id, "", rule.sentence, f"[source]({rule.source})", rule.reason)
-    for command, rules in (("check", rules_for_logs()), ("simulate cluster", SIMULATED), ("operator", IN_OPERATOR_TESTS.rules)):
+    for command, rules in (
+        ("check", select_rules_for_logs()),
+        ("simulate cluster", SIMULATED),
+        ("operator", IN_OPERATOR_TESTS.rules),
+    ):
         yield from (Check(rule.id, command) for rule in rules)
     for each in PROPERTIES:
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
-        yield Check(each.id, "check", each.sentence, source, advice_on(each.id))
+        yield Check(each.id, "check", each.sentence, source, get_advice(each.id))
     for name in sorted({name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}):
         for proven in catalogue.load(name).properties.values():
             if proven.source:

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-from kubeproof.conformance.scenarios.scenario import Scenario, load, shipped
-from kubeproof.conformance.scenarios.track_record import reference
+from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load
+from kubeproof.conformance.scenarios.track_record import get_bug_reference
 from tools.manual.markdown import code, table
 
 CHECKED = {"always": "in every state", "recoverable": "reachable from every state", "eventually": "in every fair run"}
@@ -17,7 +17,7 @@ CHECKED = {"always": "in every state", "recoverable": "reachable from every stat
 @cache
 def all_scenarios() -> list[tuple[Path, Scenario]]:
     """Return the file and the content of each scenario, in the order of the groups."""
-    files = [path for group in ("quick", "full", "bugs") for path in sorted(shipped(group), key=lambda path: path.stem)]
+    files = [path for group in ("quick", "full", "bugs") for path in sorted(list_shipped(group), key=lambda path: path.stem)]
     return [(path, load(path.stem)) for path in files]
 
 
@@ -33,7 +33,7 @@ def _section(system: str) -> Iterator[str]:
     if rows := [(code(path.stem), _comment(path), path.parent.name) for path, scenario in own if scenario.bug is None]:
         yield table(("scenario", "what happens", "group"), rows)
     bugs = [
-        (code(path.stem), reference(each), _comment(path), code(each.property or ""), code(*each.bug.refused_by.values()))
+        (code(path.stem), get_bug_reference(each), _comment(path), code(each.property or ""), code(*each.bug.refused_by.values()))
         for path, each in own
         if each.bug is not None
     ]

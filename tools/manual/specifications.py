@@ -6,14 +6,14 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from kubeproof.conformance.proofs.describe import (
+    build_statement,
     compare_with_release,
     define_size,
-    heading,
+    describe_sort,
+    format_action_heading,
+    format_signature,
     list_assumptions,
-    meaning,
-    signature,
     state_theorem,
-    statement,
 )
 from kubeproof.models import catalogue
 from kubeproof.models.logic.actions import Action
@@ -79,7 +79,7 @@ def page(spec: Specification) -> Iterator[str]:
             if theorem.source:
                 yield from _theorem(spec, theorem)
     yield "## Sorts"
-    sorts = [(f"`{name_of(sort)}`", meaning(sort), "total" if sort.ordered else "") for sort in spec.sorts]
+    sorts = [(f"`{name_of(sort)}`", describe_sort(sort), "total" if sort.ordered else "") for sort in spec.sorts]
     yield _table(("sort", "elements", "order"), sorts)
     yield "## State"
     yield "A rigid symbol never changes. A ghost symbol is a history variable, which implementations need not have."
@@ -143,7 +143,7 @@ def _theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
 
 def _symbol(symbol: Symbol) -> tuple[str, ...]:
     marks = [mark for mark, has in (("rigid", symbol.rigid), ("ghost", symbol.ghost)) if has]
-    return f"`{signature(symbol)}`", ", ".join(marks), symbol.says
+    return f"`{format_signature(symbol)}`", ", ".join(marks), symbol.says
 
 
 def _axiom(axiom: Axiom) -> tuple[str, ...]:
@@ -155,7 +155,9 @@ def _action(spec: Specification, action: Action) -> Iterator[str]:
     yield f"### {action.name}"
     if action.says:
         yield action.says
-    yield f"`{heading(action)}`" + (f" changes {code(*(symbol.name for symbol in action.updates))}." if action.updates else ".")
+    yield f"`{format_action_heading(action)}`" + (
+        f" changes {code(*(symbol.name for symbol in action.updates))}." if action.updates else "."
+    )
     guards = (
         (f"`{guard}`", f"`{text(formula)}`", "redundant" if f"{action.name}.{guard}" in spec.redundant else "")
         for guard, formula in action.guards.items()
@@ -167,7 +169,7 @@ def _action(spec: Specification, action: Action) -> Iterator[str]:
 def _helper(spec: Specification, each: Property) -> tuple[str, ...]:
     layer = str(each.layer) if each.kind is Kind.INVARIANT else each.kind.value
     assumes = "" if each.using is None else code(*each.using) or "only itself"
-    return f"`{each.name}`", each.sentence or f"`{text(statement(spec, each))}`", layer, assumes
+    return f"`{each.name}`", each.sentence or f"`{text(build_statement(spec, each))}`", layer, assumes
 
 
 def _lemma(lemma: Lemma) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ from kubeproof.conformance.conform.real.requests import get_path, is_step
 from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
@@ -115,7 +115,7 @@ class Attempt:
         self._kill_all()
 
     def _kill_all(self) -> None:
-        with uninterrupted():
+        with defer_signals():
             while self._components:
                 self._components.popitem()[1].kill()
 
@@ -133,7 +133,7 @@ class Attempt:
                 for process in self._leaders.values():
                     self._writes.settle(self._get_component(process))
             try:
-                self._take(step, self._steps[number:])
+                self._take_step(step, self._steps[number:])
             except (Refuted, Inconclusive) as problem:
                 raise type(problem)(f"step {number}: {problem}") from None
         if is_lasting:
@@ -171,7 +171,7 @@ class Attempt:
         }
         stale = [cache for step in self._steps for cache in step.data.stale if cache.holder == process]
         self._kill(process)
-        with uninterrupted():
+        with defer_signals():
             component = Component(self._plane, EXECUTABLES[lease], controllers, self._limits)
             self._components[process] = component
         self._leaders[lease] = process
@@ -180,7 +180,7 @@ class Attempt:
 
     def _kill(self, process: str) -> None:
         if process in self._components:
-            with uninterrupted():
+            with defer_signals():
                 self._components.pop(process).kill()
 
     def _get_component(self, process: str) -> Component:
@@ -188,7 +188,7 @@ class Attempt:
             raise Refuted(f"{process} does not run")
         return self._components[process]
 
-    def _take(self, step: RecordedStep, later: list[RecordedStep]) -> None:
+    def _take_step(self, step: RecordedStep, later: list[RecordedStep]) -> None:
         self._syncing.clear()
         self._freeze(step.data)
         if step.action == faults.RESTORE:
@@ -291,7 +291,7 @@ class Attempt:
         before = {get_path(value): value for value in self._client.list_objects()}
         self._plane.lose_quorum()
         self._probe(
-            f"while {sum(member.runs for member in self._plane.members)} of {len(self._plane.members)} members of etcd ran"
+            f"while {sum(member.is_running for member in self._plane.members)} of {len(self._plane.members)} members of etcd ran"
         )
         self._kill_all()
         self._plane.restore(self._limits)

@@ -19,7 +19,7 @@ from kubeproof.conformance.conform.real.control_plane import ControlPlane, Proce
 from kubeproof.conformance.conform.real.gate import REJECTED, Gate, HeldWrite, get_version
 from kubeproof.conformance.conform.real.heartbeats import GRACE_S
 from kubeproof.conformance.conform.real.waiting import wait_for
-from kubeproof.conformance.operators.harness.activity import probe
+from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -127,9 +127,9 @@ class Component:
     def _is_idle(self) -> bool:
         self._process.require_running()
         pids = [self._process.popen.pid]
-        before = probe().progress(pids)
-        time.sleep(max(QUIET_S, probe().interval_s()))
-        return probe().are_asleep(pids) and probe().progress(pids) == before
+        before = get_probe().read_progress(pids)
+        time.sleep(max(QUIET_S, get_probe().choose_interval_s()))
+        return get_probe().are_asleep(pids) and get_probe().read_progress(pids) == before
 
     def reject(self, write: HeldWrite) -> None:
         """Fail a write without delivering it."""

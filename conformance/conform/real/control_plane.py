@@ -21,10 +21,10 @@ from kubeproof.conformance.conform.real.client import API_SERVER, Client
 from kubeproof.conformance.conform.real.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import certificate, write_certificate
+from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -49,7 +49,7 @@ def require_executables() -> None:
 class Process:
     """An executable from the PATH. The guard ends it even if kubeproof is killed.
 
-    Create it `uninterrupted`, so that no signal comes before its owner knows it.
+    Create it `defer_signals`, so that no signal comes before its owner knows it.
     """
 
     def __init__(self, guard: Guard, executable: str, flags: Mapping[str, object]) -> None:
@@ -69,7 +69,7 @@ class Process:
 
     def kill(self) -> None:
         """End the process, even if it is paused."""
-        with uninterrupted():
+        with defer_signals():
             self.popen.kill()
             self.popen.wait()
             self._guard.tell(-self.popen.pid)
@@ -81,9 +81,9 @@ class ControlPlane:
     def __init__(self, guard: Guard, store: etcd.Cluster) -> None:
         self.guard = guard
         self.members = store.members
-        self.identity = certificate(LOOPBACK, datetime.now(UTC))
+        self.identity = generate_certificate(LOOPBACK, datetime.now(UTC))
         self.certificate_file, self.key_file = write_certificate(self.identity, guard.folder)
-        (self._port,) = etcd.free_ports(1)
+        (self._port,) = etcd.find_free_ports(1)
         pool = urllib3.HTTPSConnectionPool(
             LOOPBACK, self._port, ca_certs=str(self.certificate_file), maxsize=CONNECTIONS_MAX, retries=False, timeout=REQUEST_S
         )
@@ -116,7 +116,7 @@ class ControlPlane:
             # The node lifecycle controller, which would remove the taint of a new node, rarely runs.
             "disable-admission-plugins": "TaintNodesByCondition",
         }
-        with uninterrupted():
+        with defer_signals():
             self._server = Process(self.guard, API_SERVER, flags)
         wait_for(self._is_ready, f"{API_SERVER} to start", limits)
 
@@ -138,7 +138,7 @@ class ControlPlane:
         """Copy the data of the first member of etcd."""
         member = self.members[0]
         # A restore discards the entries that the log does not call committed, and only a later entry gets that written.
-        with member.client(REQUEST_S) as client:
+        with member.connect(REQUEST_S) as client:
             for _ in range(2):
                 client.call(PutRequest(b"/kubeproof/backup", b""))
         shutil.rmtree(self._backup, ignore_errors=True)
@@ -155,7 +155,7 @@ class ControlPlane:
         """Start a new cluster of etcd from the backup, and the API server on it."""
         self.stop_server()
         for member in self.members:
-            if member.runs:
+            if member.is_running:
                 member.kill()
             assert member.process is not None
             self.guard.tell(-member.process.pid)
@@ -175,7 +175,7 @@ def start_control_plane(members: int, limits: Limits) -> Iterator[ControlPlane]:
     """Run a control plane whose etcd has so many members. All its processes end with the block."""
     with ExitStack() as stack:
         guard = stack.enter_context(closing(Guard()))
-        plane = ControlPlane(guard, stack.enter_context(etcd.running(ETCD, members, ETCD_FLAGS)))
+        plane = ControlPlane(guard, stack.enter_context(etcd.run_etcd_cluster(ETCD, members, ETCD_FLAGS)))
         stack.callback(plane.client.pool.close)
         stack.callback(plane.stop_server)
         plane.start_server(limits)

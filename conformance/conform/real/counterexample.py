@@ -15,7 +15,7 @@ import msgspec
 from kubeproof.conformance.conform.real.requests import RESOURCES, find_target, summarize
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explained, read_blocks
+from kubeproof.conformance.run.ndjson import explain_validation_error, read_blocks
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios import recorded
@@ -59,12 +59,12 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
     if run.header.system != SYSTEM:
         raise InvalidInput(path, 1, f"system: expected {SYSTEM}, whose Runs --real can replay, got {run.header.system}")
     try:
-        scenario, numbers = recorded.scenario_of(run.header)
+        scenario, numbers = recorded.read_header(run.header)
         model = scenario.model()
         way = recorded.take(model, numbers, limits)
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
-    narrated = recorded.narrated(model, way)
+    narrated = recorded.narrate_path(model, way)
     if not narrated or not narrated[0].args:
         raise InvalidInput(path, 1, "options: expected a Run with requests; explore with a `workload`, and without `every_order`")
     steps = []
@@ -79,7 +79,7 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         )
     if not steps or not steps[0].data.objects:
         raise InvalidInput(path, 2, "args.objects: expected a first step with the objects at the start")
-    broken = plain.broken(model, way[-1][1])
+    broken = plain.find_violated_invariant(model, way[-1][1])
     violated = broken.id if broken else next(iter(scenario.forbid), "")
     # Only the loss of machines depends on the size of etcd. One member is enough for everything else.
     loses_members = scenario.options.get("fault") == faults.MACHINE and any(step.action == faults.RESTORE for step in steps)
@@ -90,7 +90,7 @@ def _read_step(path: str, line: int, args: Mapping[str, Any]) -> Step:
     try:
         step = msgspec.convert(args, Step)
     except msgspec.ValidationError as error:
-        raise InvalidInput(path, line, f"args: {explained(str(error), Step)}") from error
+        raise InvalidInput(path, line, f"args: {explain_validation_error(str(error), Step)}") from error
     for request in (*step.requests, *step.in_flight):
         if request.method != "GET" and find_target(request.method, request.path) is None:
             problem = f"expected a write to a workload, a pod or a node, got {request.method} {request.path}"

@@ -27,7 +27,7 @@ from urllib3.exceptions import HTTPError
 from kubeproof.conformance.conform.real.client import JSON
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK
 from kubeproof.conformance.conform.real.requests import RESOURCES, Target, find_target
-from kubeproof.conformance.record.kubernetes.client import lines_of
+from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import Object
@@ -178,7 +178,7 @@ class _Handler(BaseHTTPRequestHandler):
                 while chunk := response.read1(1 << 16):
                     self._write(chunk)
             elif is_watch:
-                self._watch(path, query, lines_of(response))
+                self._watch(path, query, stream_lines(response))
             else:
                 self._list(path, query, response.read())
             self._write(b"")

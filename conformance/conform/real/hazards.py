@@ -15,7 +15,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, name_of
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_kind_and_name, join_with_and
 from kubeproof.impl.client.requests import Object
 
 
@@ -71,14 +71,14 @@ def find_surplus_pods(observed: Observation) -> str | None:
         specs = [version["spec"] for version in observed.list_versions(owner["kind"]) if fields.uid(version) == uid]
         requested = max(spec.get("replicas", spec.get("parallelism", 0)) for spec in specs)
         if len(pods) > requested:
-            return f"{name_of(owner)} has {len(pods)} active pods, and has never requested more than {requested}"
+            return f"{format_kind_and_name(owner)} has {len(pods)} active pods, and has never requested more than {requested}"
     return None
 
 
 def find_two_leaders(observed: Observation) -> str | None:
     """Find two leaders that do the same work."""
     leaders = observed.find_active_leaders()
-    return f"{listed(leaders)} both act on a new object" if len(leaders) > 1 else None
+    return f"{join_with_and(leaders)} both act on a new object" if len(leaders) > 1 else None
 
 
 def find_overcommitted_node(observed: Observation) -> str | None:
@@ -86,10 +86,11 @@ def find_overcommitted_node(observed: Observation) -> str | None:
     for node in observed.select("Node"):
         pods = [pod for pod in observed.select("Pod") if fields.node_of(pod) == fields.name(node) and not fields.has_ended(pod)]
         containers = [container for pod in pods for container in pod["spec"]["containers"]]
-        requested = sum(fields.amount(fields.at(container, "resources", "requests", "cpu")) for container in containers)
+        requested = sum(fields.parse_amount(fields.at(container, "resources", "requests", "cpu")) for container in containers)
         capacity = node["status"]["allocatable"]["cpu"]
-        if requested > fields.amount(capacity):
-            return f"{listed(map(name_of, pods))} request {float(requested):g} CPUs of {name_of(node)}, which has {capacity}"
+        if requested > fields.parse_amount(capacity):
+            pod_names = join_with_and(map(format_kind_and_name, pods))
+            return f"{pod_names} request {float(requested):g} CPUs of {format_kind_and_name(node)}, which has {capacity}"
     return None
 
 
@@ -99,7 +100,8 @@ def find_miscounted_job(observed: Observation) -> str | None:
     for job in observed.select("Job"):
         count = fields.at(job, "status", "succeeded") or 0
         if count > len(succeeded):
-            return f"{name_of(job)} has status.succeeded: {count}, after the success of {counted(len(succeeded), 'pod')}"
+            successes = format_count(len(succeeded), "pod")
+            return f"{format_kind_and_name(job)} has status.succeeded: {count}, after the success of {successes}"
     return None
 
 
@@ -110,7 +112,7 @@ def find_repeated_work(observed: Observation) -> str | None:
         completions = (fields.at(job, "status", "succeeded") or 0) + len(uncounted)
         for pod in observed.select_dependents("Pod", job):
             if fields.is_active(pod) and completions >= job["spec"]["completions"]:
-                return f"{name_of(pod)} is active after the last completion of {name_of(job)}"
+                return f"{format_kind_and_name(pod)} is active after the last completion of {format_kind_and_name(job)}"
     return None
 
 
@@ -121,7 +123,9 @@ def find_outage(observed: Observation) -> str | None:
 
 def find_lost_write(observed: Observation) -> str | None:
     """Find acknowledged writes that a restore has undone."""
-    return f"the restore has undone writes to {listed(map(name_of, observed.lost))}" if observed.lost else None
+    return (
+        f"the restore has undone writes to {join_with_and(map(format_kind_and_name, observed.lost))}" if observed.lost else None
+    )
 
 
 def find_duplicate_pod(observed: Observation) -> str | None:
@@ -136,7 +140,7 @@ def find_second_binding(observed: Observation) -> str | None:
     """Find a pod that has moved to another node."""
     for sender, before, after, *_ in observed.changes:
         if after and fields.node_of(before) not in ("", fields.node_of(after)):
-            return f"{sender} has moved {name_of(after)} from {fields.node_of(before)} to {fields.node_of(after)}"
+            return f"{sender} has moved {format_kind_and_name(after)} from {fields.node_of(before)} to {fields.node_of(after)}"
     return None
 
 
@@ -144,7 +148,7 @@ def find_wrong_target(observed: Observation) -> str | None:
     """Find a write that has hit the successor of the object that it was meant for."""
     for sender, before, _, cached, _ in observed.changes:
         if before and cached and fields.uid(before) != fields.uid(cached):
-            return f"a write of {sender} for an earlier {name_of(before)} has hit its successor"
+            return f"a write of {sender} for an earlier {format_kind_and_name(before)} has hit its successor"
     return None
 
 
@@ -155,7 +159,7 @@ def find_deleted_claim(observed: Observation) -> str | None:
         return None
     for sender, before, after, *_ in observed.changes:
         if before and before["kind"] == "PersistentVolumeClaim" and fields.is_deleted(after):
-            return f"{sender} has deleted {name_of(before)}, although its StatefulSet was never scaled down"
+            return f"{sender} has deleted {format_kind_and_name(before)}, although its StatefulSet was never scaled down"
     return None
 
 
@@ -164,7 +168,8 @@ def find_missing_pod(observed: Observation) -> str | None:
     for owner in observed.select("StatefulSet"):
         count = len(observed.select_dependents("Pod", owner))
         if count < owner["spec"]["replicas"]:
-            return f"{name_of(owner)} has {count} of {counted(owner['spec']['replicas'], 'pod')}, and its controller is idle"
+            desired = format_count(owner["spec"]["replicas"], "pod")
+            return f"{format_kind_and_name(owner)} has {count} of {desired}, and its controller is idle"
     return None
 
 
@@ -174,7 +179,7 @@ def find_unexpected_job(observed: Observation) -> str | None:
         active = {reference["uid"] for reference in fields.items(owner, "status", "active")}
         for job in _select_unfinished_jobs(observed, owner):
             if fields.uid(job) not in active:
-                return f"{name_of(owner)} does not list {name_of(job)} as active"
+                return f"{format_kind_and_name(owner)} does not list {format_kind_and_name(job)} as active"
     return None
 
 
@@ -183,7 +188,7 @@ def find_concurrent_jobs(observed: Observation) -> str | None:
     for owner in observed.select("CronJob"):
         jobs = _select_unfinished_jobs(observed, owner)
         if len(jobs) > 1 and owner["spec"]["concurrencyPolicy"] == "Forbid":
-            return f"{listed(map(name_of, jobs))} of {name_of(owner)} are both active"
+            return f"{join_with_and(map(format_kind_and_name, jobs))} of {format_kind_and_name(owner)} are both active"
     return None
 
 
@@ -201,7 +206,7 @@ def find_exceeded_budget(observed: Observation) -> str | None:
     for budget in observed.select("PodDisruptionBudget"):
         required = budget["spec"]["minAvailable"]
         if healthy < required:
-            return f"the eviction of {name_of(last.before)} leaves {healthy} healthy of the {required} required pods"
+            return f"the eviction of {format_kind_and_name(last.before)} leaves {healthy} healthy of the {required} required pods"
     return None
 
 
@@ -213,7 +218,7 @@ def find_deleted_orphan(observed: Observation) -> str | None:
         if before and after is None and fields.uid(before) in owners:
             removed.add(fields.uid(before))
         elif before and fields.controller(before) in removed and fields.is_deleted(after) and sender.startswith(MANAGER):
-            return f"{sender} has deleted {name_of(before)}, which was to be orphaned"
+            return f"{sender} has deleted {format_kind_and_name(before)}, which was to be orphaned"
     return None
 
 
@@ -223,7 +228,7 @@ def find_remaining_dependent(observed: Observation) -> str | None:
     for owner in observed.list_deleted_owners("foregroundDeletion"):
         pods = observed.select_dependents("Pod", owner)
         if pods and fields.uid(owner) not in remaining:
-            return f"{name_of(owner)} is removed before {listed(map(name_of, pods))}"
+            return f"{format_kind_and_name(owner)} is removed before {join_with_and(map(format_kind_and_name, pods))}"
     return None
 
 

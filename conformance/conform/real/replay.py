@@ -17,11 +17,11 @@ from kubeproof.conformance.conform.real.hazards import CHECKS, LASTING
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 from kubeproof.conformance.scenarios.replay import REPLAY
 
@@ -38,7 +38,7 @@ class RealCluster:
     def close(self) -> None:
         """End all processes, and remove their data."""
         self._plane = None
-        with uninterrupted():
+        with defer_signals():
             self._stack.close()
 
     def replay(self, path: str, limits: Limits) -> Result:
@@ -63,7 +63,7 @@ class RealCluster:
             verdict = Verdict.UNKNOWN
             message = f"neither confirmed nor refuted: {problem}"
         result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - started, details)
-        return about(result, violated or REPLAY)
+        return set_only_property(result, violated or REPLAY)
 
     def _confirm(self, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:
         """Return how the property is violated in the real cluster, and note the attempts in `details`."""

@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle
 from kubeproof.conformance.conform.specifications.views import Views
 from kubeproof.conformance.conform.specifications.workloads import WORKLOADS
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleViolation
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed, World
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -55,7 +55,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
                 checked.add(oracle.name)
                 continue
             write = views.writes[index]
-            description = sentences.sentence(write.actor, [sentences.of_change(write.old, write.new)])
+            description = sentences.compose_sentence(write.actor, [sentences.describe_object_change(write.old, write.new)])
             if decision.caveat:
                 unchecked.setdefault(oracle.name, f"{description}, which the specification cannot decide: {decision.caveat}")
             else:
@@ -77,7 +77,7 @@ class _Checker:
     def __init__(self, oracle: Oracle, views: Views) -> None:
         self._oracle = oracle
         self._views = views
-        self._judge = Judge(oracle.abstraction.specification, World({}, {}, {}))
+        self._judge = StepChecker(oracle.abstraction.specification, World({}, {}, {}))
 
     def decide_all(self) -> Iterator[tuple[int, _Decision]]:
         """Yield the index and the decision for each write of the oracle's controllers that is no stutter.
@@ -118,7 +118,7 @@ class _Checker:
         abstraction = self._oracle.abstraction([*excerpt.past, excerpt.write])
         abstraction.resume(excerpt.past, step)
         try:
-            actions = self._judge.judge(abstraction.localize(abstraction.take([excerpt.write], step)))
+            actions = self._judge.check(abstraction.localize(abstraction.take([excerpt.write], step)))
         except NotAllowed as error:
             return _Decision(str(error), excerpt.caveat)
         return _Decision() if actions else None

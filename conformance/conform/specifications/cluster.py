@@ -29,8 +29,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption imp
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.filters import Filters
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import has_whole_processors
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.volume_binding import VolumeBinding
-from kubeproof.conformance.systems.kubernetes.rules.readiness import covered
-from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, claimant
+from kubeproof.conformance.systems.kubernetes.rules.readiness import find_covered_pods
+from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_claim_uid
 from kubeproof.impl.apiserver.messages import Request
 
 ANY_KIND = "objects"
@@ -54,7 +54,7 @@ def _select_budget(objects: Objects, write: Write) -> Excerpt | None:
     elif at(write.new, "status", "observedGeneration") != write.new["metadata"]["generation"]:
         return None
     empty = write.new | {"spec": write.new["spec"] | {"minAvailable": needed}, "status": {}}
-    return Excerpt([*create_all(BUDGETS, [empty]), *create_all("pods", covered(objects, empty))], write)
+    return Excerpt([*create_all(BUDGETS, [empty]), *create_all("pods", find_covered_pods(objects, empty))], write)
 
 
 # ---- garbage collection
@@ -65,9 +65,9 @@ def _select_family(objects: Objects, write: Write) -> Excerpt | None:
     old = write.old
     if old is None or (is_deleted(old) and not is_orphaning(old)):
         return None
-    past = create_all(ANY_KIND, [old, *objects.dependents(uid(old))])
+    past = create_all(ANY_KIND, [old, *objects.list_dependents(uid(old))])
     for reference in owners(old):
-        owner = objects.owner(old, reference)
+        owner = objects.find_owner(old, reference)
         if owner is None or (is_deleted(owner) and "foregroundDeletion" in finalizers(owner)):
             past += create_removed(ANY_KIND, reference["uid"])
         else:
@@ -89,13 +89,13 @@ def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
     volumes = objects.all(VOLUMES)
     claims = objects.all(CLAIMS)
     present = {*map(uid, claims)}
-    if claimant(write.new) != claimant(write.old) and claimant(write.new) not in {"", *present}:
+    if get_claim_uid(write.new) != get_claim_uid(write.old) and get_claim_uid(write.new) not in {"", *present}:
         return None  # The claim was in the binder's cache, and is removed by now. Nothing is left to compare the volume with.
     past = [*create_all(VOLUMES, volumes), *create_all(CLAIMS, claims)]
-    for claim in sorted({*map(claimant, volumes)} - {"", *present}):
+    for claim in sorted({*map(get_claim_uid, volumes)} - {"", *present}):
         past += create_removed(CLAIMS, claim)
     is_provisioned = at(write.new, "metadata", "annotations", "pv.kubernetes.io/provisioned-by")
-    has_lost = any(uid(claim) == claimant(write.new) and _names_another(claim, write.new) for claim in claims)
+    has_lost = any(uid(claim) == get_claim_uid(write.new) and _names_another(claim, write.new) for claim in claims)
     caveat = "it releases no provisioned volume whose claim has got another" if is_provisioned and has_lost else ""
     return Excerpt(past, write, caveat)
 
@@ -119,7 +119,7 @@ def _select_node(objects: Objects, write: Write) -> Excerpt | None:
     """Select the pods of the target node, for a binding."""
     if write.change != BINDS:
         return None
-    pods = [pod for pod in objects.on_node("pods", node_of(write.new)) if not has_ended(pod)]
+    pods = [pod for pod in objects.list_on_node("pods", node_of(write.new)) if not has_ended(pod)]
     caveat = "" if has_whole_processors([*pods, write.value]) else "its mapping has only whole processors"
     return Excerpt(create_all("pods", pods), write, caveat)
 

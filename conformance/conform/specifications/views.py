@@ -34,12 +34,12 @@ class Views:
 
     def list_stale(self, index: int, kinds: Collection[str]) -> Iterator[Objects]:
         """Yield the states in which the informers of all these kinds lag, or of one of them."""
-        yield from self._go_back(index, kinds)
+        yield from self._rewind(index, kinds)
         if len(kinds) > 1:
             for kind in kinds:
-                yield from self._go_back(index, [kind])
+                yield from self._rewind(index, [kind])
 
-    def _go_back(self, index: int, kinds: Collection[str]) -> Iterator[Objects]:
+    def _rewind(self, index: int, kinds: Collection[str]) -> Iterator[Objects]:
         """Undo one write after the other, as far as the replica may have missed them.
 
         What its own controller has written stays, in whichever replica: to account for that is what specifications demand.

@@ -31,14 +31,14 @@ from kubeproof.conformance.systems.kubernetes.refinement.replica_set import Repl
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
 from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet
 from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
-from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 
 DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
 
 
 def _find_workload(objects: Objects, kind: str, dependent: Object) -> Object | None:
     """Return the workload that controls an object. No specification says what becomes of the objects of a deleted one."""
-    workload = objects.with_uid(kind, controller(dependent))
+    workload = objects.get_by_uid(kind, controller(dependent))
     return None if is_deleted(workload) else workload
 
 
@@ -61,7 +61,7 @@ def _select_replica_set(objects: Objects, write: Write) -> Excerpt | None:
         write = write._replace(new=None)
     elif not write.creates:
         return None
-    pods = filter(is_active, objects.controlled("pods", uid(replica_set)))
+    pods = filter(is_active, objects.list_controlled("pods", uid(replica_set)))
     return Excerpt([*create_all("replicasets", [replica_set]), *create_all("pods", pods)], write)
 
 
@@ -71,15 +71,15 @@ def _select_replica_set(objects: Objects, write: Write) -> Excerpt | None:
 def _select_sizes(objects: Objects, write: Write) -> Excerpt | None:
     """Return a Deployment and its ReplicaSets, in this order, if the size of one changes."""
     deployment = _find_workload(objects, "deployments", write.value)
-    if write.kind != "replicasets" or deployment is None or size(write.old) == size(write.new):
+    if write.kind != "replicasets" or deployment is None or get_spec_replicas(write.old) == get_spec_replicas(write.new):
         return None
-    replica_sets = objects.controlled("replicasets", uid(deployment))
+    replica_sets = objects.list_controlled("replicasets", uid(deployment))
     return Excerpt([*create_all("deployments", [deployment]), *create_all("replicasets", replica_sets)], write)
 
 
 def _select_surge(objects: Objects, write: Write) -> Excerpt | None:
     """Select the sizes only for a scale-up. A scale-down is always allowed, even of slots that a lowered limit has removed."""
-    return _select_sizes(objects, write) if size(write.new) > size(write.old) else None
+    return _select_sizes(objects, write) if get_spec_replicas(write.new) > get_spec_replicas(write.old) else None
 
 
 def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
@@ -88,7 +88,7 @@ def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
     A change of `replicas` is exempt: it is spread over the ReplicaSets by size, whichever pods are available (sync.go, scale).
     """
     sizes = _select_sizes(objects, write)
-    if sizes is None or size(write.new) > size(write.old) or _is_scaling(write):
+    if sizes is None or get_spec_replicas(write.new) > get_spec_replicas(write.old) or _is_scaling(write):
         return None
     deployment = sizes.past[0].value
     if _get_strategy(deployment) != "RollingUpdate":
@@ -115,7 +115,7 @@ def _select_recreation(objects: Objects, write: Write) -> Excerpt | None:
 def _is_scaling(write: Write) -> bool:
     """Whether a ReplicaSet with pods follows a change of `replicas` (sync.go, isScalingEvent)."""
     before, after = (at(value, "metadata", "annotations", DESIRED_REPLICAS) for value in (write.old, write.new))
-    return size(write.old) > 0 and before != after
+    return get_spec_replicas(write.old) > 0 and before != after
 
 
 def _get_strategy(deployment: Object) -> str:
@@ -124,8 +124,8 @@ def _get_strategy(deployment: Object) -> str:
 
 
 def _list_pods(objects: Objects, deployment: Object) -> list[Object]:
-    replica_sets = objects.controlled("replicasets", uid(deployment))
-    return [pod for replica_set in replica_sets for pod in objects.controlled("pods", uid(replica_set))]
+    replica_sets = objects.list_controlled("replicasets", uid(deployment))
+    return [pod for replica_set in replica_sets for pod in objects.list_controlled("pods", uid(replica_set))]
 
 
 # ---- StatefulSets
@@ -154,7 +154,7 @@ def _select_job(objects: Objects, write: Write) -> Excerpt | None:
     if write.kind not in ("jobs", "pods") or job is None or is_deleted(job):
         return None
     listed = {*_list_successes(job), *_list_successes(write.value)}
-    pods = [_fail_if_deleted(pod, listed) for pod in objects.controlled("pods", uid(job))]
+    pods = [_fail_if_deleted(pod, listed) for pod in objects.list_controlled("pods", uid(job))]
     pods = [pod for pod in pods if is_active(pod) or TRACKING in finalizers(pod) or uid(pod) in listed]
     if write.kind == "pods" and write.old:
         if uid(write.old) not in map(uid, pods):
@@ -181,12 +181,12 @@ def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
     return _set_phase(pod, "Failed") if is_deleted(pod) and uid(pod) not in listed else pod
 
 
-OF_DEPLOYMENTS = ("deployments", "replicasets", "pods")
+DEPLOYMENT_KINDS = ("deployments", "replicasets", "pods")
 WORKLOADS = (
     Oracle(ReplicaSetWrites, ["replicaset-controller"], _select_replica_set, ("replicasets", "pods")),
-    Oracle(Surge, ["deployment-controller"], _select_surge, OF_DEPLOYMENTS),
-    Oracle(Availability, ["deployment-controller"], _select_availability, OF_DEPLOYMENTS),
-    Oracle(RollingUpdate, ["deployment-controller"], _select_recreation, OF_DEPLOYMENTS),
+    Oracle(Surge, ["deployment-controller"], _select_surge, DEPLOYMENT_KINDS),
+    Oracle(Availability, ["deployment-controller"], _select_availability, DEPLOYMENT_KINDS),
+    Oracle(RollingUpdate, ["deployment-controller"], _select_recreation, DEPLOYMENT_KINDS),
     Oracle(StatefulSet, ["statefulset-controller"], _select_stateful_pod, ("statefulsets",)),
     Oracle(Job, ["job-controller"], _select_job, ("jobs", "pods")),
 )

@@ -93,7 +93,7 @@ def _record(probe: Probe) -> list[Event]:
         requests = Requests(probe.prefix, 0, client)
         for number in range(REQUESTS):
             probe.limits.check()
-            op, req = requests.next()
+            op, req = requests.generate_request()
             events.append(((client, number), Event(action="invoke", actor=actor, args={"member": MEMBER, "op": op, "req": req})))
             line = probe.client.ask(op, req)
             if "err" in line:

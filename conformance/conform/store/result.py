@@ -56,7 +56,7 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
     rows: list[Row] = []
     try:
         with connect(url, options.security, options.timeout_s) as client:
-            version = _greet(url, client, prefix)
+            version = _check_access(url, client, prefix)
             try:
                 for need in _select(options):
                     if need in COMPACTION_NEEDS and not options.compact:
@@ -83,7 +83,7 @@ def _select(options: Options) -> list[Need]:
     return [need for need in needs if options.only is None or options.only.search(need.id)]
 
 
-def _greet(url: str, client: Client, prefix: str) -> str | None:
+def _check_access(url: str, client: Client, prefix: str) -> str | None:
     """Return the version that the store reports. Raises NotReachable unless the client may use the prefix."""
     probe = Probe(client, prefix, 0, Limits())
     try:
@@ -96,7 +96,7 @@ def _greet(url: str, client: Client, prefix: str) -> str | None:
         if failure.code in (PERMISSION_DENIED, UNAUTHENTICATED):
             raise NotReachable(f"--user: {failure}: expected a role that may read and write the prefix {PREFIX}") from None
     with suppress(Failed):
-        return client.status().version
+        return client.fetch_status().version
     return None
 
 

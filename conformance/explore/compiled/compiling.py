@@ -96,7 +96,7 @@ interpreter = Interpreter()
 
 
 @contextmanager
-def machine_code() -> Iterator[None]:
+def force_machine_code() -> Iterator[None]:
     """Run all loops as machine code, however small: to measure it, or to fill the cache."""
     before = interpreter.patience
     interpreter.patience = 0

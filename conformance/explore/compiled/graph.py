@@ -1,7 +1,7 @@
 """Compiled graph algorithms for liveness checks: reachability, strongly connected components, and shortest paths.
 
 liveness.py and fair_graph.py run them on state graphs that may have millions of edges. States are numbers, sets of states are
-arrays of bools, and a graph is the pair `first`, `targets` in compressed sparse row form, as `by_source` builds it.
+arrays of bools, and a graph is the pair `first`, `targets` in compressed sparse row form, as `index_by_source` builds it.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 
 @loop(over="source")
 @allocating
-def by_source(source: Any, target: Any, states: int) -> tuple[Numbers, Ints]:
+def index_by_source(source: Any, target: Any, states: int) -> tuple[Numbers, Ints]:
     """Sort edges by source. The successors of state n are then `targets[first[n] : first[n + 1]]`."""
     first = np.zeros(states + 1, np.int64)
     for edge in range(len(source)):
@@ -33,7 +33,7 @@ def by_source(source: Any, target: Any, states: int) -> tuple[Numbers, Ints]:
 
 @loop(over="targets")
 @allocating
-def reachable(first: Any, targets: Any, starts: Any) -> Any:
+def find_reachable(first: Any, targets: Any, starts: Any) -> Any:
     """Return for each state whether it is marked in `starts`, or reachable from such a state."""
     reached = starts.copy()
     stack = np.empty(len(starts), np.int32)
@@ -55,7 +55,7 @@ def reachable(first: Any, targets: Any, starts: Any) -> Any:
 
 @loop(over="targets")
 @allocating
-def components(first: Any, targets: Any, inside: Any) -> Any:
+def find_strong_components(first: Any, targets: Any, inside: Any) -> Any:
     """Number the strongly connected components among the states `inside` (Tarjan 1972). All other states get -1."""
     states = len(inside)
     order = np.full(states, -1, np.int32)
@@ -108,7 +108,7 @@ def components(first: Any, targets: Any, inside: Any) -> Any:
 
 @loop(over="targets")
 @allocating
-def way_between(first: Any, targets: Any, inside: Any, start: int, wanted: Any) -> Any:
+def find_shortest_path(first: Any, targets: Any, inside: Any, start: int, wanted: Any) -> Any:
     """Return a shortest path of at least one edge to a `wanted` state, through states `inside`. It is empty if there is none."""
     came_from = np.full(len(inside), -1, np.int32)
     queue = np.empty(len(inside) + 1, np.int32)

@@ -33,33 +33,33 @@ def mix(word: Any) -> Any:
 
 @loop()
 @compiled
-def local_word(local: Any) -> Any:
+def hash_local(local: Any) -> Any:
     """Return the word of a local state. Its id already identifies the component."""
     return mix(np.uint64(local) + _ONE)
 
 
 @loop()
 @compiled
-def message_word(message: Any) -> Any:
+def hash_message(message: Any) -> Any:
     """Return the word of a message in flight."""
     return mix((_ONE << np.uint64(40)) | np.uint64(message))
 
 
 @loop()
 @compiled
-def budget_word(budget: Any) -> Any:
+def hash_budget(budget: Any) -> Any:
     """Return the word of the remaining budgets."""
     return mix((np.uint64(2) << np.uint64(40)) | np.uint64(budget))
 
 
 @compiled
-def queued_word(word: Any, position: Any) -> Any:
+def hash_queued_message(word: Any, position: Any) -> Any:
     """Return the word of a message at this position in the queue of its FIFO link."""
     return mix(word + np.uint64(position) * np.uint64(0x9E3779B97F4A7C15))
 
 
 @compiled
-def pair_key(local: Any, other: Any) -> Any:
+def make_pair_key(local: Any, other: Any) -> Any:
     """Pack two ids into a key that is never 0. Python code may pass two arrays of ids."""
     return (np.uint64(local + 1) << np.uint64(32)) | np.uint64(other + 1)
 
@@ -85,13 +85,13 @@ def look_up(keys: Any, values: Any, key: Any) -> Any:
 @compiled
 def put(keys: Any, values: Any, key: Any, value: Any) -> None:
     """Set the value of a key. The table must have a free slot."""
-    slot = slot_of(keys, key)
+    slot = find_slot(keys, key)
     keys[slot] = key
     values[slot] = value
 
 
 @inlined
-def slot_of(keys: Any, key: Any) -> Any:
+def find_slot(keys: Any, key: Any) -> Any:
     """Return the slot that holds a key, or else the empty slot in which it belongs."""
     mask = np.uint64(keys.shape[0] - 1)
     slot = spread(key) & mask
@@ -103,13 +103,13 @@ def slot_of(keys: Any, key: Any) -> Any:
 @inlined
 def has_key(keys: Any, key: Any) -> Any:
     """Return whether a key is in a set."""
-    return keys[slot_of(keys, key)] == key
+    return keys[find_slot(keys, key)] == key
 
 
 @inlined
 def add_key(keys: Any, key: Any) -> Any:
     """Add a key to a set, and return whether it is new. The table must have a free slot."""
-    slot = slot_of(keys, key)
+    slot = find_slot(keys, key)
     if keys[slot] == key:
         return False
     keys[slot] = key
@@ -121,7 +121,7 @@ def add_key(keys: Any, key: Any) -> Any:
 def put_pairs(keys: Any, values: Any, pairs: Any) -> None:
     """Set the values of pairs of ids, given by rows."""
     for row in range(pairs.shape[0]):
-        put(keys, values, pair_key(pairs[row, 0], pairs[row, 1]), pairs[row, 2])
+        put(keys, values, make_pair_key(pairs[row, 0], pairs[row, 1]), pairs[row, 2])
 
 
 @loop(over="keys")

@@ -14,15 +14,17 @@ import numpy as np
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
 from kubeproof.conformance.explore.compiled.hashing import add_key, has_key, mix, spread
 from kubeproof.conformance.explore.compiled.primitives import prefetch
-from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, UNCHANGED, Asked
+from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, UNCHANGED, CombinationLayout
 
-AT_ONCE = 64
+ROWS_PER_PREFETCH = 64
 """The number of rows whose keys are prefetched together, as the table is larger than the processor's fast caches."""
 
 
 @loop(over="rows")
 @compiled
-def unjudged(rows: Any, changed: Any, start: int, layout: Asked, keys: Any, found: Any, words: Any) -> tuple[int, int]:
+def find_unchecked(
+    rows: Any, changed: Any, start: int, layout: CombinationLayout, keys: Any, found: Any, words: Any
+) -> tuple[int, int]:
     """Find combinations of local states whose keys are not in the table.
 
     Writes the row and the number of each combination to `found`, and its key to `words`; some come several times. Looks at the
@@ -35,7 +37,7 @@ def unjudged(rows: Any, changed: Any, start: int, layout: Asked, keys: Any, foun
     last = found.shape[0] - layout.columns.shape[0]
     while row < rows.shape[0] and count <= last:
         end = count
-        stop = min(rows.shape[0], row + AT_ONCE)
+        stop = min(rows.shape[0], row + ROWS_PER_PREFETCH)
         while row < stop and end <= last:
             component = changed[row]
             if component == CHANGED_MANY:
@@ -44,7 +46,7 @@ def unjudged(rows: Any, changed: Any, start: int, layout: Asked, keys: Any, foun
                 for at in range(layout.first[component], layout.first[component + 1]):
                     found[end, 0] = row
                     found[end, 1] = layout.concerned[at]
-                    words[end] = key_of(rows[row], layout, layout.concerned[at])
+                    words[end] = hash_combination(rows[row], layout, layout.concerned[at])
                     prefetch(keys, spread(words[end]) & mask)
                     end += 1
             row += 1
@@ -71,7 +73,7 @@ def add_new(keys: Any, found: Any, words: Any, length: int) -> int:
 
 
 @inlined
-def key_of(row: Any, layout: Asked, number: Any) -> Any:
+def hash_combination(row: Any, layout: CombinationLayout, number: Any) -> Any:
     """Return the key of a combination in a row. The keys of pairs cannot collide."""
     key = np.uint64(row[layout.columns[number, 0]] + 1)
     for position in range(1, layout.sizes[number]):

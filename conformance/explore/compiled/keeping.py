@@ -14,7 +14,7 @@ import numpy as np
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
 from kubeproof.conformance.explore.compiled.primitives import prefetch
 from kubeproof.conformance.explore.compiled.rows import contains, copy_without, insert, pad
-from kubeproof.conformance.explore.compiled.seen import AHEAD, add, fetch, find_or_add, first_slot
+from kubeproof.conformance.explore.compiled.seen import PREFETCH_DISTANCE, add, fetch, find_first_slot, find_or_add
 from kubeproof.conformance.explore.compiled.tables import (
     CHANGED_MANY,
     COMPONENT,
@@ -28,14 +28,14 @@ from kubeproof.conformance.explore.compiled.tables import (
     Edges,
     Fingerprints,
     Found,
+    SearchParameters,
     StepTable,
-    World,
 )
 
 
 @compiled
 def keep_new(
-    world: World,
+    world: SearchParameters,
     rows: Any,
     origin: Any,
     steps: StepTable,
@@ -58,10 +58,10 @@ def keep_new(
         else:
             taken[batch.step[entry]] += 1
     for entry in range(pending):
-        later = batch.word[min(entry + AHEAD, pending - 1)]
+        later = batch.word[min(entry + PREFETCH_DISTANCE, pending - 1)]
         fetch(seen, later)
         if world.numbered:
-            prefetch(numbers, first_slot(seen.words, later))
+            prefetch(numbers, find_first_slot(seen.words, later))
         word = batch.word[entry]
         row = rows[batch.row[entry]]
         if world.exact:
@@ -82,7 +82,7 @@ def keep_new(
         if new:
             found.parents[count] = origin + batch.row[entry]
             found.reached[count] = 0
-            found.changed[count] = changed(world, row, found.rows[count])
+            found.changed[count] = find_changed_component(world, row, found.rows[count])
             count += 1
     return count
 
@@ -90,7 +90,7 @@ def keep_new(
 @compiled
 def find_or_add_exactly(words: Any, word: Any, numbers: Any, store: Any, row: Any) -> Any:
     """Return the slot of a row, and whether the row is new. Rows that share a fingerprint are distinguished."""
-    slot = first_slot(words, word)
+    slot = find_first_slot(words, word)
     while words[slot] != 0:
         if words[slot] == word:
             same = True
@@ -104,7 +104,7 @@ def find_or_add_exactly(words: Any, word: Any, numbers: Any, store: Any, row: An
 
 
 @inlined
-def changed(world: World, row: Any, new: Any) -> Any:
+def find_changed_component(world: SearchParameters, row: Any, new: Any) -> Any:
     """Return the only component whose local state has changed, or UNCHANGED, or CHANGED_MANY."""
     only = UNCHANGED
     for component in range(world.components):
@@ -114,7 +114,7 @@ def changed(world: World, row: Any, new: Any) -> Any:
 
 
 @inlined
-def build_row(world: World, row: Any, steps: StepTable, batch: Batch, entry: Any, new: Any) -> None:
+def build_row(world: SearchParameters, row: Any, steps: StepTable, batch: Batch, entry: Any, new: Any) -> None:
     """Write a successor's row."""
     if batch.is_built[entry]:
         for at in range(new.shape[0]):

@@ -32,27 +32,27 @@ from kubeproof.conformance.explore.compiled.tables import (
     PAIRS,
     ROWS,
     WITHOUT_SUCCESSOR,
-    Asks,
     Batch,
     Edges,
     Fingerprints,
     Found,
     Moves,
+    SearchParameters,
+    StepRequests,
     StepTable,
     Successors,
-    World,
 )
 
 
 @loop(over="todo", is_kernel=True)
 @compiled
 def expand(
-    world: World,
+    world: SearchParameters,
     rows: Any,
     todo: Any,
     origin: int,
     steps: StepTable,
-    requests: Asks,
+    requests: StepRequests,
     batch: Batch,
     seen: Fingerprints,
     numbers: Any,
@@ -112,13 +112,13 @@ def expand(
 @loop(over="todo", is_kernel=True)
 @compiled
 def expand_simple(
-    world: World,
+    world: SearchParameters,
     rows: Any,
     reached: Any,
     todo: Any,
     steps: StepTable,
     moves: Moves,
-    requests: Asks,
+    requests: StepRequests,
     batch: Successors,
     seen: Fingerprints,
     found: Found,
@@ -167,7 +167,7 @@ def expand_simple(
 
 
 @inlined
-def note_complete(number: Any, inside: Any, dropped: Any, count: Any, bounds: Any, requests: Asks, totals: Any) -> None:
+def note_complete(number: Any, inside: Any, dropped: Any, count: Any, bounds: Any, requests: StepRequests, totals: Any) -> None:
     """Record a row whose successors are all in the batch. A step that a budget drops is no successor, not even outside."""
     outside = 0
     for at in range(count):
@@ -183,7 +183,7 @@ def note_complete(number: Any, inside: Any, dropped: Any, count: Any, bounds: An
 
 
 @inlined
-def note_incomplete(number: Any, requests: Asks) -> Any:
+def note_incomplete(number: Any, requests: StepRequests) -> Any:
     """Record a row that must wait for local steps. Returns whether the buffer of requests is full."""
     requests.rows[requests.counts[ROWS]] = number
     requests.counts[ROWS] += 1

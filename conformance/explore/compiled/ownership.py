@@ -1,7 +1,7 @@
 """Hash partitioning of states for the distributed search (explore/distributed/).
 
 Each state is owned by one worker, chosen by its fingerprint (a 64-bit hash), and only the owner records whether it was visited.
-A sender uses `own` to route its successors, and the owner uses `note_new` to deduplicate them.
+A sender uses `assign_owners` to route its successors, and the owner uses `note_new` to deduplicate them.
 """
 
 from __future__ import annotations
@@ -11,17 +11,17 @@ from typing import Any
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.compiling import compiled, loop
-from kubeproof.conformance.explore.compiled.rows import fingerprint_of
+from kubeproof.conformance.explore.compiled.rows import compute_fingerprint
 from kubeproof.conformance.explore.compiled.seen import add
-from kubeproof.conformance.explore.compiled.tables import Fingerprints, StepTable, World
+from kubeproof.conformance.explore.compiled.tables import Fingerprints, SearchParameters, StepTable
 
 
 @loop(over="rows")
 @compiled
-def own(world: World, steps: StepTable, rows: Any, workers: int, words: Any, owners: Any) -> None:
+def assign_owners(world: SearchParameters, steps: StepTable, rows: Any, workers: int, words: Any, owners: Any) -> None:
     """Write the fingerprint and the owner of each row. The low bits decide, since the owner's table uses the high ones."""
     for number in range(rows.shape[0]):
-        words[number] = fingerprint_of(world, steps, rows[number])
+        words[number] = compute_fingerprint(world, steps, rows[number])
         owners[number] = words[number] % np.uint64(workers)
 
 

@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
-from kubeproof.conformance.explore.compiled.hashing import add_key, look_up, mix, pair_key, queued_word
+from kubeproof.conformance.explore.compiled.hashing import add_key, hash_queued_message, look_up, make_pair_key, mix
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
@@ -34,17 +34,17 @@ from kubeproof.conformance.explore.compiled.tables import (
     VIA_DROP,
     VIA_DUPLICATE,
     VIA_JOINT,
-    Asks,
     Batch,
     Fingerprints,
+    SearchParameters,
+    StepRequests,
     StepTable,
-    World,
 )
 
 REACHED, BLOCKED, INCOMPLETE = range(3)
 """The outcomes of building a row. A negative one is the cost of the bound or budget that drops the step."""
 
-MOST = np.uint64(0xFFFFFFFFFFFFFFFF)
+WORD_MAX = np.uint64(0xFFFFFFFFFFFFFFFF)
 
 
 @inlined
@@ -55,7 +55,7 @@ def note_dropped(batch: Any, cost: Any) -> None:
 
 
 @inlined
-def end_of(world: World, row: Any) -> int:
+def find_messages_end(world: SearchParameters, row: Any) -> int:
     """Return the index after the last message."""
     end = world.components + 1
     while end < row.shape[0] and row[end] >= 0:
@@ -64,7 +64,7 @@ def end_of(world: World, row: Any) -> int:
 
 
 @inlined
-def copy_without(world: World, row: Any, position: Any, new: Any) -> int:
+def copy_without(world: SearchParameters, row: Any, position: Any, new: Any) -> int:
     """Copy a row without the message at `position` (-1: none). Returns the end of the messages; the rest is not written."""
     for at in range(world.components + 1):
         new[at] = row[at]
@@ -95,7 +95,7 @@ def contains(row: Any, first: int, end: int, message: Any) -> bool:
 
 
 @compiled
-def insert(world: World, link: Any, row: Any, end: int, message: Any) -> int:
+def insert(world: SearchParameters, link: Any, row: Any, end: int, message: Any) -> int:
     """Insert a message in order: on FIFO links after all others of its link. Returns the new end."""
     position = end
     first = world.components + 1
@@ -112,7 +112,7 @@ def insert(world: World, link: Any, row: Any, end: int, message: Any) -> int:
 
 
 @compiled
-def is_full(world: World, link: Any, row: Any, end: int, message: Any) -> bool:
+def is_full(world: SearchParameters, link: Any, row: Any, end: int, message: Any) -> bool:
     """Return whether the FIFO link of a message is full."""
     count = 0
     for position in range(world.components + 1, end):
@@ -122,7 +122,7 @@ def is_full(world: World, link: Any, row: Any, end: int, message: Any) -> bool:
 
 
 @compiled
-def cut(world: World, link: Any, row: Any, end: int, component: Any, others: Any) -> int:
+def cut(world: SearchParameters, link: Any, row: Any, end: int, component: Any, others: Any) -> int:
     """Remove the messages in flight between a component and `others`, a bit set. Returns the new end."""
     kept = world.components + 1
     for position in range(world.components + 1, end):
@@ -136,7 +136,7 @@ def cut(world: World, link: Any, row: Any, end: int, component: Any, others: Any
 
 
 @inlined
-def sum_of(world: World, steps: StepTable, row: Any, image: int) -> Any:
+def sum_words(world: SearchParameters, steps: StepTable, row: Any, image: int) -> Any:
     """Return the sum of the hash values of one permutation of a row, without that of the budgets."""
     word = np.uint64(0)
     for component in range(world.components):
@@ -151,31 +151,31 @@ def sum_of(world: World, steps: StepTable, row: Any, image: int) -> Any:
             continue
         is_same_link = column > world.components + 1 and steps.link[row[column - 1]] == steps.link[message]
         position = position + 1 if is_same_link else 0
-        word += queued_word(steps.message_words[message, image], position)
+        word += hash_queued_message(steps.message_words[message, image], position)
     return word
 
 
 @compiled
-def fingerprint(word: Any) -> Any:
+def finalize_fingerprint(word: Any) -> Any:
     """Turn a sum of hash values into a fingerprint, which is never 0."""
     word = mix(word)
     return word if word != 0 else np.uint64(1)
 
 
 @compiled
-def fingerprint_of(world: World, steps: StepTable, row: Any) -> Any:
+def compute_fingerprint(world: SearchParameters, steps: StepTable, row: Any) -> Any:
     """Return the fingerprint of a whole row."""
-    least = MOST
+    least = WORD_MAX
     for image in range(world.images):
-        least = min(least, sum_of(world, steps, row, image))
-    return fingerprint(least + steps.budget_words[row[world.components]])
+        least = min(least, sum_words(world, steps, row, image))
+    return finalize_fingerprint(least + steps.budget_words[row[world.components]])
 
 
 @loop()
 @compiled
-def note_first(world: World, steps: StepTable, row: Any, seen: Fingerprints, numbers: Any) -> None:
+def note_first(world: SearchParameters, steps: StepTable, row: Any, seen: Fingerprints, numbers: Any) -> None:
     """Record the first state as visited, with the number 0."""
-    word = fingerprint_of(world, steps, row)
+    word = compute_fingerprint(world, steps, row)
     if world.numbered:
         numbers[find_or_add(seen.words, word)[0]] = 0
     else:
@@ -183,10 +183,10 @@ def note_first(world: World, steps: StepTable, row: Any, seen: Fingerprints, num
 
 
 @compiled
-def ask(asks: Asks, local: Any, message: Any) -> None:
+def ask(asks: StepRequests, local: Any, message: Any) -> None:
     """Request a missing step, unless the buffer of requests is full."""
     count = asks.counts[PAIRS]
-    if count < asks.pairs.shape[0] and add_key(asks.keys, pair_key(local, message)):
+    if count < asks.pairs.shape[0] and add_key(asks.keys, make_pair_key(local, message)):
         asks.pairs[count, 0] = local
         asks.pairs[count, 1] = message
         asks.counts[PAIRS] = count + 1
@@ -194,14 +194,14 @@ def ask(asks: Asks, local: Any, message: Any) -> None:
 
 @compiled
 def build(
-    world: World,
+    world: SearchParameters,
     row: Any,
     position: int,
     budget_after: int,
     step: int,
     via: int,
     steps: StepTable,
-    requests: Asks,
+    requests: StepRequests,
     batch: Batch,
     entry: int,
 ) -> Any:
@@ -214,7 +214,7 @@ def build(
         batch.chain[entry, 0] = step
         return take_chain(world, row, position, budget_after, steps, requests, batch, entry, np.int64(1))
     if via >= VIA_JOINT:
-        length = joint_steps(world, row, via - VIA_JOINT, steps, batch, entry)
+        length = collect_joint_steps(world, row, via - VIA_JOINT, steps, batch, entry)
         if length < 0:
             return BLOCKED
         return take_chain(world, row, position, budget_after, steps, requests, batch, entry, np.int64(length))
@@ -234,7 +234,7 @@ def build(
 
 
 @inlined
-def joint_steps(world: World, row: Any, event: Any, steps: StepTable, batch: Batch, entry: Any) -> int:
+def collect_joint_steps(world: SearchParameters, row: Any, event: Any, steps: StepTable, batch: Batch, entry: Any) -> int:
     """Write the parts of a joint event to the chain of steps. Returns their number, -1 if one is disabled."""
     length = 0
     for component in range(world.components):
@@ -250,12 +250,12 @@ def joint_steps(world: World, row: Any, event: Any, steps: StepTable, batch: Bat
 
 @compiled
 def take_chain(
-    world: World,
+    world: SearchParameters,
     row: Any,
     position: int,
     budget_after: int,
     steps: StepTable,
-    requests: Asks,
+    requests: StepRequests,
     batch: Batch,
     entry: int,
     length: int,
@@ -290,7 +290,7 @@ def take_chain(
                 excess += 1
             continue
         local = new[steps.destination[message]]
-        step = look_up(steps.keys, steps.values, pair_key(local, message))
+        step = look_up(steps.keys, steps.values, make_pair_key(local, message))
         if step == MISSING:
             ask(requests, local, message)
             return INCOMPLETE
@@ -305,7 +305,7 @@ def take_chain(
         length += 1
         tail = take(steps, batch, new, step, tail)
         end = cut_by(world, steps, new, end, step)
-    if not are_named(world, steps, new, requests):
+    if not has_all_words(world, steps, new, requests):
         return INCOMPLETE
     pad(new, end)
     batch.chain_length[entry] = length
@@ -315,7 +315,7 @@ def take_chain(
 
 
 @inlined
-def are_named(world: World, steps: StepTable, row: Any, requests: Asks) -> Any:
+def has_all_words(world: SearchParameters, steps: StepTable, row: Any, requests: StepRequests) -> Any:
     """Return whether all local states of a row have hash values. Requesting the events of the others provides theirs."""
     is_complete = True
     for component in range(world.components):
@@ -326,7 +326,7 @@ def are_named(world: World, steps: StepTable, row: Any, requests: Asks) -> Any:
 
 
 @inlined
-def cut_by(world: World, steps: StepTable, new: Any, end: Any, step: Any) -> Any:
+def cut_by(world: SearchParameters, steps: StepTable, new: Any, end: Any, step: Any) -> Any:
     """Remove the messages in flight on the connections that a step breaks. Returns the end of the messages."""
     if steps.steps[step, CUTS]:
         end = cut(world, steps.link, new, end, steps.steps[step, COMPONENT], steps.steps[step, CUTS])

@@ -25,18 +25,18 @@ from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_
 
 _FOUND = np.uint64(0xFFFF)
 _LOW = np.uint64(0xFFFFFFFF)
-AHEAD = 24
+PREFETCH_DISTANCE = 24
 """This many lookups take longer than a cache line needs to arrive from memory."""
 
 
 @compiled
-def first_slot(words: Any, word: Any) -> Any:
+def find_first_slot(words: Any, word: Any) -> Any:
     """Return the slot at which the search for a fingerprint starts, which is the first of a cache line."""
     return (((word >> np.uint64(32)) * np.uint64(words.shape[0] - OVERHANG)) >> np.uint64(32)) & ~np.uint64(LINE - 1)
 
 
 @compiled
-def shortened(lines: Any, word: Any) -> Any:
+def shorten_fingerprint(lines: Any, word: Any) -> Any:
     """Return the first index of a fingerprint's line, and the part of its high half that the line does not imply (1 to 255).
 
     That part distinguishes all high halves in one line, because there are at least 2**32 / 255 lines.
@@ -49,13 +49,13 @@ def shortened(lines: Any, word: Any) -> Any:
 def fetch(seen: Fingerprints, word: Any) -> None:
     """Fetch the cache line of a fingerprint, without waiting for it."""
     if seen.lines.shape[0] > 0:
-        prefetch(seen.lines, shortened(seen.lines, word)[0])
+        prefetch(seen.lines, shorten_fingerprint(seen.lines, word)[0])
     else:
-        prefetch(seen.words, first_slot(seen.words, word))
+        prefetch(seen.words, find_first_slot(seen.words, word))
 
 
 @compiled
-def list_unseen(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
+def list_unvisited(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
     """Probe up to `len(unseen)` fingerprints from `first` on, and list those that are not in their first line in `unseen`.
 
     Returns their number. The loop is short and adds a bool instead of branching on the contents of a line, so that the
@@ -63,12 +63,12 @@ def list_unseen(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
     """
     count = 0
     for at in range(first, min(first + unseen.shape[0], words.shape[0])):
-        fetch(seen, words[min(at + AHEAD, words.shape[0] - 1)])
+        fetch(seen, words[min(at + PREFETCH_DISTANCE, words.shape[0] - 1)])
         unseen[count] = at
         count += not is_in_line(seen, words[at])
     if seen.lines.shape[0] > 0:
         for at in range(count):
-            prefetch(seen.words, first_slot(seen.words, words[unseen[at]]))
+            prefetch(seen.words, find_first_slot(seen.words, words[unseen[at]]))
     return count
 
 
@@ -76,9 +76,9 @@ def list_unseen(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
 def is_in_line(seen: Fingerprints, word: Any) -> Any:
     """Return whether a fingerprint is in its first line."""
     if seen.lines.shape[0] > 0:
-        line, high = shortened(seen.lines, word)
+        line, high = shorten_fingerprint(seen.lines, word)
         return look_at_short_line(seen.lines, line, word, high) & _FOUND != 0
-    return look_at_line(seen.words, first_slot(seen.words, word), word) & _FOUND != 0
+    return look_at_line(seen.words, find_first_slot(seen.words, word), word) & _FOUND != 0
 
 
 @compiled
@@ -89,7 +89,7 @@ def add(seen: Fingerprints, word: Any) -> bool:
     empty, no other thread has added anything to the line.
     """
     if seen.lines.shape[0] > 0:
-        line, high = shortened(seen.lines, word)
+        line, high = shorten_fingerprint(seen.lines, word)
         taken = np.uint64(0)
         while taken < np.uint64(SHORT_LINE):
             found = look_at_short_line(seen.lines, line, word, high)
@@ -99,7 +99,7 @@ def add(seen: Fingerprints, word: Any) -> bool:
             if taken < np.uint64(SHORT_LINE) and add_to_short_line(seen.lines, line, taken, word, high) != 0:
                 return True
     words = seen.words
-    line = first_slot(words, word)
+    line = find_first_slot(words, word)
     while True:
         found = look_at_line(words, line, word)
         if found & _FOUND != 0:
@@ -114,7 +114,7 @@ def add(seen: Fingerprints, word: Any) -> bool:
 @inlined
 def find_or_add(words: Any, word: Any) -> Any:
     """Add a fingerprint if it is new, and return its slot and whether it was. This is not thread-safe."""
-    slot = first_slot(words, word)
+    slot = find_first_slot(words, word)
     while words[slot] != 0:
         if words[slot] == word:
             return slot, False
@@ -138,7 +138,7 @@ def copy_numbered(words: Any, numbers: Any, larger: Any, larger_numbers: Any) ->
     """Put different states, which may share a fingerprint, into a larger table with their numbers."""
     for old in range(words.shape[0]):
         if words[old] != 0:
-            slot = first_slot(larger, words[old])
+            slot = find_first_slot(larger, words[old])
             while larger[slot] != 0:
                 slot += np.uint64(1)
             larger[slot] = words[old]
@@ -155,7 +155,7 @@ def copy_lines(lines: Any, first: int, count: int, larger: Fingerprints) -> None
             high = (lines[line * LINE + 6 + slot // 8] >> np.uint64(slot % 8 * 8)) & np.uint64(255)
             if high == 0:
                 break
-            # The least high half that lies in this line, and in it at this place: see `shortened`.
+            # The least high half that lies in this line, and in it at this place: see `shorten_fingerprint`.
             least = (np.uint64(first + line) << np.uint64(32)) + (
                 ((high - np.uint64(1)) << np.uint64(32)) + np.uint64(254)
             ) // np.uint64(255)

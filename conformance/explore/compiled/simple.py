@@ -25,10 +25,10 @@ from typing import Any
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
-from kubeproof.conformance.explore.compiled.hashing import look_up, pair_key
-from kubeproof.conformance.explore.compiled.rows import ask, contains, fingerprint, note_dropped
+from kubeproof.conformance.explore.compiled.hashing import look_up, make_pair_key
+from kubeproof.conformance.explore.compiled.rows import ask, contains, finalize_fingerprint, note_dropped
 from kubeproof.conformance.explore.compiled.seen import add as add_to_seen
-from kubeproof.conformance.explore.compiled.seen import list_unseen
+from kubeproof.conformance.explore.compiled.seen import list_unvisited
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     COST_SHIFT,
@@ -51,12 +51,12 @@ from kubeproof.conformance.explore.compiled.tables import (
     STATE,
     STEP,
     UNCHANGED,
-    Asks,
     Fingerprints,
     Moves,
+    SearchParameters,
+    StepRequests,
     StepTable,
     Successors,
-    World,
 )
 
 _STEP = np.uint64(0xFFFFFF)
@@ -68,13 +68,13 @@ _MINUS = np.uint64(0xFFFFFFFFFFFFFFFF)
 
 @inlined
 def collect(
-    world: World,
+    world: SearchParameters,
     row: Any,
     reached: Any,
     number: Any,
     steps: StepTable,
     moves: Moves,
-    requests: Asks,
+    requests: StepRequests,
     batch: Successors,
     pending: Any,
 ) -> int:
@@ -118,7 +118,7 @@ def collect(
         local = row[steps.destination[message]]
         slot = (np.uint64(local) * _SPREAD + np.uint64(message)) & np.uint64(moves.received.shape[0] - 1)
         is_known = moves.received[slot, 0] >> LOCAL_SHIFT == np.uint64(local + 1)
-        if not is_known and not remember(world.kept, steps, moves.received, slot, local, message):
+        if not is_known and not cache_delivery(world.kept, steps, moves.received, slot, local, message):
             ask(requests, local, message)
             complete = False
             continue
@@ -148,7 +148,7 @@ def collect(
             sign = _PLUS if added_copies else _MINUS
             least = total + sign * steps.message_words[message, 0]
             if world.images > 1:
-                least = least_image(least, batch.sums, steps.message_words, message, 0, sign)
+                least = find_least_sum(least, batch.sums, steps.message_words, message, 0, sign)
             pending = add(steps, number, DOUBLED if added_copies else DROPPED, position, budget_after, least, batch, pending)
     return pending if complete else -1
 
@@ -174,7 +174,7 @@ def add_images(row: Any, components: int, local_words: Any, message_words: Any, 
 
 
 @compiled
-def least_image(least: Any, sums: Any, changes: Any, at: Any, first: int, sign: Any) -> Any:
+def find_least_sum(least: Any, sums: Any, changes: Any, at: Any, first: int, sign: Any) -> Any:
     """Return the least sum of all images after a change, which is a row of `changes` from the column `first` on."""
     for image in range(1, sums.shape[0]):
         least = min(least, sums[image] + sign * changes[at, first + image])
@@ -182,9 +182,9 @@ def least_image(least: Any, sums: Any, changes: Any, at: Any, first: int, sign: 
 
 
 @compiled
-def remember(kept: bool, steps: StepTable, received: Any, slot: Any, local: Any, message: Any) -> bool:
+def cache_delivery(kept: bool, steps: StepTable, received: Any, slot: Any, local: Any, message: Any) -> bool:
     """Write the move for a message to its slot of the cache, replacing another. Returns whether the step is known."""
-    step = look_up(steps.keys, steps.values, pair_key(local, message))
+    step = look_up(steps.keys, steps.values, make_pair_key(local, message))
     if step == MISSING:
         return False
     sent = np.uint64(steps.steps[step, SENT_COUNT])
@@ -197,7 +197,7 @@ def remember(kept: bool, steps: StepTable, received: Any, slot: Any, local: Any,
 
 
 @compiled
-def not_in_flight(row: Any, first: int, end: int, step: Any, sends: Any, message_words: Any) -> tuple[int, Any]:
+def sum_new_messages(row: Any, first: int, end: int, step: Any, sends: Any, message_words: Any) -> tuple[int, Any]:
     """Return the number of a step's messages that are not in flight yet, and the sum of their words."""
     count = 0
     word = np.uint64(0)
@@ -210,7 +210,7 @@ def not_in_flight(row: Any, first: int, end: int, step: Any, sends: Any, message
 
 @inlined
 def add_step(
-    world: World,
+    world: SearchParameters,
     row: Any,
     end: Any,
     skip_up_to: Any,
@@ -234,7 +234,9 @@ def add_step(
     added_messages = np.int64((info >> SENT_SHIFT) & _BYTE)
     least = total + moves[move, 1]
     if world.kept:
-        added_messages, sent = not_in_flight(row, world.components + 1, end, steps.steps[step], steps.sends, steps.message_words)
+        added_messages, sent = sum_new_messages(
+            row, world.components + 1, end, steps.steps[step], steps.sends, steps.message_words
+        )
         least += sent
     elif position >= 0:
         added_messages -= 1
@@ -245,7 +247,7 @@ def add_step(
         note_known(batch, step)
         return pending
     if world.images > 1:
-        least = least_image(least, batch.sums, moves, move, 1, _PLUS)
+        least = find_least_sum(least, batch.sums, moves, move, 1, _PLUS)
     return add(steps, number, step, position, budget_after, least, batch, pending)
 
 
@@ -261,7 +263,7 @@ def add(
     pending: Any,
 ) -> Any:
     """Add a successor to the batch."""
-    batch.word[pending] = fingerprint(least + steps.budget_words[budget_after])
+    batch.word[pending] = finalize_fingerprint(least + steps.budget_words[budget_after])
     batch.origin[pending, ROW] = number
     batch.origin[pending, STEP] = step
     batch.origin[pending, PLACE] = position
@@ -291,7 +293,7 @@ def keep_new(
     for entry in range(pending):
         taken[max(origin[entry, STEP], 0)] += 1
     for first in range(0, pending, unseen.shape[0]):
-        for at in range(list_unseen(seen, fingerprints[:pending], first, unseen)):
+        for at in range(list_unvisited(seen, fingerprints[:pending], first, unseen)):
             entry = unseen[at]
             if add_to_seen(seen, fingerprints[entry]):
                 row = rows[origin[entry, ROW]]

@@ -13,19 +13,19 @@ from typing import Any
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
-from kubeproof.conformance.explore.compiled.hashing import look_up, pair_key
+from kubeproof.conformance.explore.compiled.hashing import look_up, make_pair_key
 from kubeproof.conformance.explore.compiled.rows import (
     INCOMPLETE,
-    MOST,
     REACHED,
+    WORD_MAX,
     ask,
     build,
+    compute_fingerprint,
     contains,
-    end_of,
-    fingerprint,
-    fingerprint_of,
+    finalize_fingerprint,
+    find_messages_end,
     note_dropped,
-    sum_of,
+    sum_words,
 )
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
@@ -39,32 +39,34 @@ from kubeproof.conformance.explore.compiled.tables import (
     VIA_DROP,
     VIA_DUPLICATE,
     VIA_JOINT,
-    Asks,
     Batch,
+    SearchParameters,
+    StepRequests,
     StepTable,
-    World,
 )
 
 
 @inlined
-def collect(world: World, row: Any, number: Any, steps: StepTable, requests: Asks, batch: Batch, pending: Any) -> int:
+def collect(
+    world: SearchParameters, row: Any, number: Any, steps: StepTable, requests: StepRequests, batch: Batch, pending: Any
+) -> int:
     """Add the successors of one row to the batch. Returns its new length, -1 if a local step is missing."""
     batch.tally[0] = 0
     batch.tally[1] = 0
     moves = collect_moves(world, row, steps, requests, batch)
     complete = moves >= 0
-    end = end_of(world, row)
+    end = find_messages_end(world, row)
     for image in range(world.images):
-        batch.sums[image] = sum_of(world, steps, row, image)
+        batch.sums[image] = sum_words(world, steps, row, image)
     for move in range(moves):
         step = batch.moves[move, 0]
         position = batch.moves[move, 1]
         budget_after = batch.moves[move, 2]
         via = batch.moves[move, 3]
         if step != NOT_ENABLED and steps.steps[step, SIMPLE]:
-            outside, least = after_step(world, row, end, steps, step, position, batch)
+            outside, least = sum_after_step(world, row, end, steps, step, position, batch)
         elif VIA_DROP <= via < VIA_JOINT and not world.fifo:
-            outside, least = after_loss(world, row, end, steps, position, via == VIA_DUPLICATE, batch)
+            outside, least = sum_after_network_fault(world, row, end, steps, position, via == VIA_DUPLICATE, batch)
         else:
             # With arguments of one type the function is compiled once.
             status = build(
@@ -92,13 +94,13 @@ def collect(world: World, row: Any, number: Any, steps: StepTable, requests: Ask
         batch.budget[pending] = budget_after
         batch.is_built[pending] = 0
         batch.via[pending] = via
-        batch.word[pending] = fingerprint(least + steps.budget_words[budget_after])
+        batch.word[pending] = finalize_fingerprint(least + steps.budget_words[budget_after])
         pending += 1
     return pending if complete else -1
 
 
 @inlined
-def collect_moves(world: World, row: Any, steps: StepTable, requests: Asks, batch: Batch) -> int:
+def collect_moves(world: SearchParameters, row: Any, steps: StepTable, requests: StepRequests, batch: Batch) -> int:
     """Write all candidates for the next action to `moves`. Returns their number, -1 if a local step is missing."""
     components = world.components
     budget = row[components]
@@ -125,7 +127,7 @@ def collect_moves(world: World, row: Any, steps: StepTable, requests: Asks, batc
             if previous == message or (world.fifo and steps.link[previous] == steps.link[message]):
                 continue
         local = row[steps.destination[message]]
-        step = look_up(steps.keys, steps.values, pair_key(local, message))
+        step = look_up(steps.keys, steps.values, make_pair_key(local, message))
         if step == MISSING:
             ask(requests, local, message)
             complete = False
@@ -156,7 +158,7 @@ def note_move(steps: StepTable, budget: Any, cost: Any, step: Any, position: Any
 
 
 @inlined
-def after_step(world: World, row: Any, end: Any, steps: StepTable, step: Any, position: Any, batch: Batch) -> Any:
+def sum_after_step(world: SearchParameters, row: Any, end: Any, steps: StepTable, step: Any, position: Any, batch: Batch) -> Any:
     """Return whether a simple step for the message at `position` (-1: none) exceeds the bounds, and the least sum after it."""
     first = steps.steps[step, FIRST_SENT]
     sent = steps.steps[step, SENT_COUNT]
@@ -165,7 +167,7 @@ def after_step(world: World, row: Any, end: Any, steps: StepTable, step: Any, po
         if not (world.kept and contains(row, world.components + 1, end, steps.sends[at])):
             batch.queue[fresh] = steps.sends[at]
             fresh += 1
-    least = MOST
+    least = WORD_MAX
     for image in range(world.images):
         word = batch.sums[image] + steps.step_words[step, image]
         word -= steps.local_words[row[steps.steps[step, COMPONENT]], image]
@@ -179,9 +181,11 @@ def after_step(world: World, row: Any, end: Any, steps: StepTable, step: Any, po
 
 
 @inlined
-def after_loss(world: World, row: Any, end: Any, steps: StepTable, position: Any, is_duplicated: Any, batch: Batch) -> Any:
-    """Return the same as `after_step` if the network drops or duplicates the message at `position`."""
-    least = MOST
+def sum_after_network_fault(
+    world: SearchParameters, row: Any, end: Any, steps: StepTable, position: Any, is_duplicated: Any, batch: Batch
+) -> Any:
+    """Return the same as `sum_after_step` if the network drops or duplicates the message at `position`."""
+    least = WORD_MAX
     for image in range(world.images):
         word = steps.message_words[row[position], image]
         least = min(least, batch.sums[image] + word if is_duplicated else batch.sums[image] - word)
@@ -189,7 +193,7 @@ def after_loss(world: World, row: Any, end: Any, steps: StepTable, position: Any
 
 
 @compiled
-def add_built(world: World, number: Any, steps: StepTable, status: Any, via: Any, batch: Batch, pending: Any) -> Any:
+def add_built(world: SearchParameters, number: Any, steps: StepTable, status: Any, via: Any, batch: Batch, pending: Any) -> Any:
     """Add a successor whose row is already built, if `status` is REACHED."""
     if status < 0:
         note_dropped(batch, -status)
@@ -199,5 +203,5 @@ def add_built(world: World, number: Any, steps: StepTable, status: Any, via: Any
     batch.row[pending] = number
     batch.is_built[pending] = 1
     batch.via[pending] = via
-    batch.word[pending] = fingerprint_of(world, steps, batch.built[pending])
+    batch.word[pending] = compute_fingerprint(world, steps, batch.built[pending])
     return pending + 1

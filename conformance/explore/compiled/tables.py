@@ -38,7 +38,7 @@ SENDS_MAX = 64
 NOT_ENABLED = 0
 
 
-class World(NamedTuple):
+class SearchParameters(NamedTuple):
     """The parameters that are the same for all rows. Costs are columns of `StepTable.after_cost`, -1 for what never happens.
 
     Each row of `joint` is a joint event: the part of each component (-1: none), and the cost. An action has at most `chain_max`
@@ -195,7 +195,7 @@ UNCHANGED, CHANGED_MANY = -2, -3
 """Values for `component` if no local state has changed, or if several may have."""
 
 
-class Asks(NamedTuple):
+class StepRequests(NamedTuple):
     """Requests for missing local steps: `pairs` of a local state and a message (MISSING: its events), each once, by `keys`.
 
     `rows` wait for them, `ends` are rows without any successor. `counts`: see the columns. ENDLESS is the first step of an
@@ -212,7 +212,7 @@ class Asks(NamedTuple):
 PAIRS, ROWS, ENDS, ENDLESS = range(4)
 
 
-class Asked(NamedTuple):
+class CombinationLayout(NamedTuple):
     """The combinations of components that properties are called with: `columns`, padded, and their `sizes`.
 
     `concerned` lists the combinations of each component by number, and finally all of them; the list of a component starts at

@@ -17,17 +17,17 @@ from typing import Any, NamedTuple, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from kubeproof.conformance.explore.compiled.ownership import note_new, own
-from kubeproof.conformance.explore.compiled.tables import Ints, Numbers, StepTable, Words, World
+from kubeproof.conformance.explore.compiled.ownership import assign_owners, note_new
+from kubeproof.conformance.explore.compiled.tables import Ints, Numbers, SearchParameters, StepTable, Words
 from kubeproof.conformance.explore.frontier import PIECE, Chunks
-from kubeproof.conformance.explore.judge import Combinations, Question
+from kubeproof.conformance.explore.judge import CombinationBatch, Combinations
 from kubeproof.conformance.explore.moves import KnownMoves, KnownSteps
-from kubeproof.conformance.explore.seen import Seen
+from kubeproof.conformance.explore.seen import VisitedStates
 from kubeproof.conformance.explore.system import JointEvent, Model, System
 from kubeproof.conformance.explore.worker import FOUND_MAX, Task, Worker
 from kubeproof.conformance.run.limits import Limits
 
-TASKS_AT_ONCE = 4
+TASKS_PER_ROUND = 4
 """The number of pieces of the level that are expanded before missing steps are reported."""
 SENT_MAX = 1 << 22
 """The number of sent successors that a worker remembers, to avoid sending them again."""
@@ -39,7 +39,7 @@ class Expanded(NamedTuple):
     is_done: bool
     missing: list[tuple[int, int]]
     endless: int
-    questions: list[Question]
+    questions: list[CombinationBatch]
 
 
 class Batch(NamedTuple):
@@ -49,7 +49,7 @@ class Batch(NamedTuple):
     words: Words
 
 
-def outline(model: Model) -> Model:
+def strip_model(model: Model) -> Model:
     """Return the model without its system and properties, which cannot always be pickled, and which workers do not use."""
     return replace(
         model,
@@ -69,9 +69,9 @@ def outline(model: Model) -> Model:
 
 
 class Partition:
-    """The worker with this `number` among `workers`. Its `model` comes from `outline`."""
+    """The worker with this `number` among `workers`. Its `model` comes from `strip_model`."""
 
-    def __init__(self, number: int, workers: int, model: Model, world: World, limits: Limits) -> None:
+    def __init__(self, number: int, workers: int, model: Model, world: SearchParameters, limits: Limits) -> None:
         width = len(model.component_names) + 1 + model.messages_max
         self._number = number
         self._workers = workers
@@ -85,9 +85,9 @@ class Partition:
         self._sizes: list[int] = []
         self._steps: KnownSteps | None = None
         self._version = 0
-        self._seen = Seen()
+        self._seen = VisitedStates()
         self._count = 0
-        self._sent = Seen()
+        self._sent = VisitedStates()
         self._sent_count = 0
         self._level = Chunks(width, 1)
         self._made = Chunks(width, 1)
@@ -95,26 +95,26 @@ class Partition:
 
     def turn(self) -> tuple[None]:
         """Start the next level, which consists of the states that were received."""
-        self._level.turn()
+        self._level.advance_level()
         self._depth += 1
         every_row = np.arange(PIECE, dtype=np.int32)
-        self._tasks.extend(Task(piece, every_row[: len(piece.contents)]) for piece in self._level.pieces())
+        self._tasks.extend(Task(piece, every_row[: len(piece.contents)]) for piece in self._level.split_level())
         return (None,)
 
     def expand(self, version: int, steps: StepTable, sizes: Sequence[int]) -> tuple[Any, ...]:
         """Expand some rows. Returns a report, and a batch for each worker.
 
-        `version` changes with the table of steps, `sizes` are those of `Combinations.ask_about`.
+        `version` changes with the table of steps, `sizes` are those of `Combinations.select_sizes`.
         """
         self._limits.check()
-        known = self._known(version, steps)
+        known = self._refresh_steps(version, steps)
         if sizes != self._sizes:
             self._sizes = [*sizes]
-            self._combinations.ask_about(sizes)
+            self._combinations.select_sizes(sizes)
         result = Expanded(True, [], 0, [])
         later: list[Task] = []
-        for _ in range(min(TASKS_AT_ONCE, len(self._tasks))):
-            self._sent.make_room(self._sent_count + FOUND_MAX)
+        for _ in range(min(TASKS_PER_ROUND, len(self._tasks))):
+            self._sent.reserve(self._sent_count + FOUND_MAX)
             report = self._worker.expand(self._tasks.popleft(), known, self._sent, self._made, self._depth)
             self._sent_count += report.found
             later += report.left
@@ -123,9 +123,9 @@ class Partition:
         self._tasks.extendleft(later)
         result.questions.extend(self._combinations.questions)
         self._combinations.questions.clear()
-        batches = self._batches(known.table)
+        batches = self._take_batches(known.table)
         if self._sent_count > SENT_MAX:
-            self._sent = Seen()
+            self._sent = VisitedStates()
             self._sent_count = 0
         return result._replace(is_done=not self._tasks), *batches
 
@@ -135,13 +135,13 @@ class Partition:
         for rows, words in batches:
             if not len(words):
                 continue
-            self._seen.make_room(self._count + len(words))
+            self._seen.reserve(self._count + len(words))
             new = np.empty(len(words), np.bool_)
             note_new(self._seen.table, np.array(words), new)
             fresh = rows[new]
             for start in range(0, len(fresh), PIECE):
                 piece = fresh[start : start + PIECE]
-                buffers = self._level.room(0, len(piece))
+                buffers = self._level.reserve(0, len(piece))
                 buffers.rows[: len(piece)] = piece
                 buffers.reached[: len(piece)] = 0
                 self._level.keep(0, len(piece))
@@ -151,14 +151,14 @@ class Partition:
 
     def adopt(self, version: int, steps: StepTable, row: Ints) -> tuple[int]:
         """Keep a state if this worker owns it."""
-        [batch] = self._divided(self._known(version, steps).table, np.array(row))[self._number : self._number + 1]
+        [batch] = self._split_by_owner(self._refresh_steps(version, steps).table, np.array(row))[self._number : self._number + 1]
         return self.receive(batch)
 
     def counts(self) -> tuple[Numbers, Numbers]:
         """Return the totals, and how often each local step was taken."""
         return self._worker.totals, self._worker.taken
 
-    def _known(self, version: int, steps: StepTable) -> KnownSteps:
+    def _refresh_steps(self, version: int, steps: StepTable) -> KnownSteps:
         """Return this worker's copy of the steps, which is renewed when the version changes."""
         if self._steps is None or version != self._version:
             table = StepTable(*map(np.array, steps))
@@ -167,17 +167,17 @@ class Partition:
             self._steps = self._moves.learn(table, last + 1, len(steps.events))
         return self._steps
 
-    def _batches(self, table: StepTable) -> list[Batch]:
+    def _take_batches(self, table: StepTable) -> list[Batch]:
         """Return the states that were found since the last call, by owner."""
-        self._made.turn()
-        parts = [self._divided(table, piece.rows()) for piece in self._made.pieces()]
+        self._made.advance_level()
+        parts = [self._split_by_owner(table, piece.unpack_rows()) for piece in self._made.split_level()]
         empty = Batch(np.empty((0, 0), np.int32), np.empty(0, np.uint64))
         if not parts:
             return [empty] * self._workers
         return [Batch(*map(np.concatenate, zip(*owner_parts, strict=True))) for owner_parts in zip(*parts, strict=True)]
 
-    def _divided(self, table: StepTable, rows: Ints) -> list[Batch]:
+    def _split_by_owner(self, table: StepTable, rows: Ints) -> list[Batch]:
         words: Words = np.empty(len(rows), np.uint64)
         owners: NDArray[np.int32] = np.empty(len(rows), np.int32)
-        own(self._world, table, rows, np.int64(self._workers), words, owners)
+        assign_owners(self._world, table, rows, np.int64(self._workers), words, owners)
         return [Batch(rows[owners == worker], words[owners == worker]) for worker in range(self._workers)]

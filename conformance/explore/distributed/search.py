@@ -14,7 +14,7 @@ from functools import partial
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.tables import Numbers
-from kubeproof.conformance.explore.distributed.partition import Expanded, Partition, outline
+from kubeproof.conformance.explore.distributed.partition import Expanded, Partition, strip_model
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.learner import Learner
 from kubeproof.conformance.explore.system import Model
@@ -45,22 +45,22 @@ class DistributedExploration(Exploration):
         self._gather = gather
         self._size = size
         self._version = 0
-        self._counts: tuple[Numbers, Numbers] = self._totals(), np.zeros(1, np.int64)
+        self._counts: tuple[Numbers, Numbers] = self._sum_totals(), np.zeros(1, np.int64)
 
     def search(self) -> None:
         """Visit every state, as `Exploration.search`."""
-        make = partial(Partition, workers=self._size, model=outline(self.model), world=self._world, limits=self._limits)
-        self._begin()
-        self._turn()
+        make = partial(Partition, workers=self._size, model=strip_model(self.model), world=self._world, limits=self._limits)
+        self._add_initial_state()
+        self._advance_level()
         team = self._gather(make)
         try:
-            [first] = self._frontier.pieces()
-            steps = team.share(self.steps.table())
+            [first] = self._frontier.split_level()
+            steps = team.share(self.steps.get_table())
             for member in range(team.size):
-                team.call(member, "adopt", self._version, steps, first.rows())
+                team.call(member, "adopt", self._version, steps, first.unpack_rows())
             with self._learner:
                 while self._expand_everywhere(team):
-                    self._turn()
+                    self._advance_level()
         finally:
             team.end()
         self._raise_broken()
@@ -78,7 +78,7 @@ class DistributedExploration(Exploration):
         while busy:
             if not is_current:
                 self._version += 1
-                steps = team.share(self.steps.table())
+                steps = team.share(self.steps.get_table())
                 is_current = True
             calls = {
                 member: team.call(member, "expand", self._version, steps, self._properties.sizes, results=1 + team.size)
@@ -87,10 +87,10 @@ class DistributedExploration(Exploration):
             for owner in members:
                 received += team.call(owner, "receive", *[batches[owner] for _, *batches in calls.values()])
             expanded: list[Expanded] = team.fetch([report for report, *_ in calls.values()], self._limits.check)
-            is_current = not self._judge(expanded)
+            is_current = not self._process_reports(expanded)
             busy = [member for member, result in zip(busy, expanded, strict=True) if not result.is_done]
         found = sum(team.fetch(received, self._limits.check))
-        self._count(team)
+        self._collect_statistics(team)
         if not found:
             self.statistics.levels.pop()
             return False
@@ -99,18 +99,18 @@ class DistributedExploration(Exploration):
         self.statistics.depth += 1
         return True
 
-    def _judge(self, expanded: list[Expanded]) -> bool:
+    def _process_reports(self, expanded: list[Expanded]) -> bool:
         """Check the invariants on what the workers have found, and compute missing steps. Returns whether any was missing."""
         for report in expanded:
             if report.endless:
-                raise self.steps.endless(report.endless)
+                raise self.steps.make_chain_error(report.endless)
             for batch in report.questions:
                 self._properties.note(batch)
         missing = [pair for report in expanded for pair in report.missing]
         self._learner.learn(missing)
         return bool(missing)
 
-    def _count(self, team: Team) -> None:
+    def _collect_statistics(self, team: Team) -> None:
         references = [reference for member in range(team.size) for reference in team.call(member, "counts", results=2)]
         counts = team.fetch(references, self._limits.check)
         taken = np.zeros(max(map(len, counts[1::2])), np.int64)
@@ -119,5 +119,5 @@ class DistributedExploration(Exploration):
         self._counts = np.sum(counts[::2], axis=0), taken
         self._note_totals(self._counts[0])
 
-    def _taken(self) -> Numbers:
+    def _sum_step_counts(self) -> Numbers:
         return self._counts[1]

@@ -13,6 +13,6 @@ PROGRAM = ETCD.name
 """go.etcd.io/raft/v3 v3.7.0; go.sum pins its dependencies."""
 
 build = ETCD.build
-built = ETCD.built
+built = ETCD.locate_binary
 is_built = ETCD.is_built
-why_not_built = ETCD.why_not_built
+why_not_built = ETCD.explain_not_built

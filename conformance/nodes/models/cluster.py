@@ -10,9 +10,9 @@ from collections.abc import Collection
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
-from kubeproof.conformance.nodes.catalogue import Options, answers_as_reference, is_program, node_of
+from kubeproof.conformance.nodes.catalogue import Options, create_node, has_reference_format, is_program
 from kubeproof.conformance.nodes.models import raft_nodes
-from kubeproof.conformance.nodes.options import options_to_explore
+from kubeproof.conformance.nodes.options import collect_options_to_explore
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 
@@ -45,13 +45,13 @@ def model(
     """
     endless = recovery or not heartbeats
     options = {name: size for name, size in (("command_bytes", command_bytes), ("batch_bytes", batch_bytes)) if size}
-    if answers_as_reference(node):  # the reference offers only events that its options allow
+    if has_reference_format(node):  # the reference offers only events that its options allow
         setup = Setup(
             members, terms, proposals, restarts, heartbeats, candidates=candidates, messages=messages, endless_heartbeats=endless
         )
-        options |= options_to_explore(setup)
+        options |= collect_options_to_explore(setup)
     return cluster.model(
-        node_of(node, members, options | dict.fromkeys(bugs, True), node_options),
+        create_node(node, members, options | dict.fromkeys(bugs, True), node_options),
         members,
         terms,
         {

@@ -13,10 +13,10 @@ from typing import ParamSpec
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
-from kubeproof.conformance.nodes.catalogue import Options, answers_as_reference, node_of
+from kubeproof.conformance.nodes.catalogue import Options, create_node, has_reference_format
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.node import Node
-from kubeproof.conformance.nodes.options import changed_options, options_to_explore, refuse
+from kubeproof.conformance.nodes.options import collect_changed_options, collect_options_to_explore, refuse
 from kubeproof.conformance.nodes.programs import PROGRAMS
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 from kubeproof.conformance.systems.raft.model.setup import Setup
@@ -25,9 +25,9 @@ P = ParamSpec("P")
 
 FURTHER_COSTS = {TRANSFER: "transfers", CHANGE: "changes", COMPACT: "compactions"}
 COSTS = cluster.COSTS | FURTHER_COSTS
-NOT_HERE = ("stops", "partitions", "reads", "read_retries", "client", "symmetry", "recovery")
+UNSUPPORTED_SETTINGS = ("stops", "partitions", "reads", "read_retries", "client", "symmetry", "recovery")
 """Settings that clusters of nodes do not support."""
-NOT_STORED_YET = ("term_never_falls", "votes_once")
+NEED_SYNCHRONOUS_WRITES = ("term_never_falls", "votes_once")
 """Properties of stored values. They do not apply to a node that writes later, since a crash may lose observed values."""
 
 
@@ -44,27 +44,27 @@ class NodesSetup(Setup):
         Setup(self.members, learners=self.learners, spares=self.spares)
 
 
-def model_of(setup: NodesSetup) -> Model:
+def build_nodes_model(setup: NodesSetup) -> Model:
     """Build the model of a setup. InvalidInput for settings that only the model of the reference supports."""
-    refuse(setup, NOT_HERE, "clusters of nodes do not have it")
-    node = node_for(setup.node, setup, setup.bugs, setup.node_options)
-    return cluster_of(node, setup, setup.leaves_out)
+    refuse(setup, UNSUPPORTED_SETTINGS, "clusters of nodes do not have it")
+    node = create_node_for_setup(setup.node, setup, setup.bugs, setup.node_options)
+    return build_cluster_model(node, setup, setup.leaves_out)
 
 
-def node_for(name: str, setup: Setup, bugs: Collection[str], own: Options) -> Node:
+def create_node_for_setup(name: str, setup: Setup, bugs: Collection[str], own: Options) -> Node:
     """Create the nodes of an implementation with the settings of a setup, with these bugs, and with their own options."""
-    options = options_to_explore(setup) if answers_as_reference(name) else changed_options(setup)
-    node = node_of(name, setup.members, {**options, **dict.fromkeys(bugs, True)}, own)
+    options = collect_options_to_explore(setup) if has_reference_format(name) else collect_changed_options(setup)
+    node = create_node(name, setup.members, {**options, **dict.fromkeys(bugs, True)}, own)
     if name in PROGRAMS and isinstance(node, Child):
         lacking = [budget for event, budget in FURTHER_COSTS.items() if event not in node.greeting.events]
         refuse(setup, lacking, f"{name} has no such event")
     return node
 
 
-def cluster_of(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Model:
+def build_cluster_model(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Model:
     """Build a cluster of these nodes within the bounds of a setup."""
     if setup.asynchronous:
-        leaves_out = (*leaves_out, *NOT_STORED_YET)
+        leaves_out = (*leaves_out, *NEED_SYNCHRONOUS_WRITES)
     return cluster.model(
         node,
         setup.members,
@@ -83,14 +83,14 @@ def cluster_of(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Mo
     )
 
 
-def _from(setup: Callable[P, NodesSetup]) -> Callable[P, Model]:
+def _make_model_function(setup: Callable[P, NodesSetup]) -> Callable[P, Model]:
     """Return a function with the parameters of a setup. `kubeproof explore` reads their names and defaults."""
 
     @wraps(setup)
     def build(*args: P.args, **kwargs: P.kwargs) -> Model:
-        return model_of(setup(*args, **kwargs))
+        return build_nodes_model(setup(*args, **kwargs))
 
     return build
 
 
-model = _from(NodesSetup)
+model = _make_model_function(NodesSetup)

@@ -12,4 +12,4 @@ from kubeproof.conformance.nodes.pysyncobj import versions
 for version in sys.argv[1:] or versions.SHA256:
     if version not in versions.SHA256:
         sys.exit(f"expected some of {', '.join(versions.SHA256)}, got {version}")
-    versions.release(version).require()
+    versions.get_release(version).require()

@@ -37,13 +37,22 @@ from kubeproof.conformance.nodes.node import (
     State,
 )
 from kubeproof.conformance.nodes.pysyncobj import scratch, versions
-from kubeproof.conformance.nodes.pysyncobj.process import CANDIDATE, FIRST_INDEX, LEADER, Local, Process, Settings, frozen, thawed
-from kubeproof.conformance.nodes.pysyncobj.renaming import FIRST_LETTER, renamed, renamed_message
+from kubeproof.conformance.nodes.pysyncobj.process import (
+    CANDIDATE,
+    FIRST_INDEX,
+    LEADER,
+    Local,
+    Process,
+    Settings,
+    freeze_message,
+    thaw_message,
+)
+from kubeproof.conformance.nodes.pysyncobj.renaming import FIRST_LETTER, rename_local_state, rename_message_body
 
 ROLES = {LEADER: Role.LEADER, CANDIDATE: Role.CANDIDATE}
 NO_OP = b"\x01"
 """The first byte of a command without effect (_COMMAND_TYPE). All commands of clients begin with it here."""
-ANSWER_TO_APPEND = "next_node_idx"
+APPEND_RESPONSE = "next_node_idx"
 
 
 class PySyncObj:
@@ -62,11 +71,11 @@ class PySyncObj:
 
     def initial(self, number: int) -> State:
         """Return the state of a node without a journal."""
-        return self._process(number).read(FIRST_INDEX)
+        return self._create_process(number).read(FIRST_INDEX)
 
     def events(self, number: int, state: State) -> Iterator[Event]:  # noqa: ARG002
         """Yield timeouts, a client's proposal to a leader, and restarts."""
-        if _local(state).role == LEADER:
+        if _cast_state(state).role == LEADER:
             yield Event(HEARTBEAT)
             yield Event(PROPOSE)
         else:
@@ -76,32 +85,32 @@ class PySyncObj:
     def step(self, number: int, state: State, event: Event) -> Answer | None:
         """Take one of these events."""
         if event.name == RESTART:
-            return Answer(self._restarted(number, _local(state)))
-        process = self._loaded(number, _local(state))
-        return self._answer(process, _local(state), lambda: self.happen(process, number, event))
+            return Answer(self._restart(number, _cast_state(state)))
+        process = self._load(number, _cast_state(state))
+        return self._run_step(process, _cast_state(state), lambda: self.happen(process, number, event))
 
     def receive(self, number: int, state: State, sender: int, message: Sent) -> Answer | None:
         """Deliver a message, and run the tick that follows."""
-        before = _local(state)
-        process = self._loaded(number, before)
+        before = _cast_state(state)
+        process = self._load(number, before)
         between: list[Observed] = []
 
         def happens() -> None:
-            process.receive(sender, thawed(message.body))
+            process.receive(sender, thaw_message(message.body))
             between.append(self.observe(number, process.read(before.stored_commit)))
             process.tick()
 
-        return self._answer(process, before, happens)._replace(between=tuple(between))
+        return self._run_step(process, before, happens)._replace(between=tuple(between))
 
     def observe(self, number: int, state: State) -> Observed:
         """Convert a state to an observation."""
-        local = _local(state)
+        local = _cast_state(state)
         others = [other for other in range(1, self._settings.members + 1) if other != number]
         progress = zip(others, local.match_index, local.next_index, strict=False)
         return Observed(
             ROLES.get(local.role, Role.FOLLOWER),
             local.term,
-            tuple([Entry(index, term, _data(command)) for command, index, term in local.log]),
+            tuple([Entry(index, term, _describe_command(command)) for command, index, term in local.log]),
             local.commit,
             local.voted_for,
             local.leader,
@@ -116,11 +125,13 @@ class PySyncObj:
 
     def rename_state(self, number: int, state: State, numbers: Sequence[int]) -> State:
         """Return a node's state under new node numbers (renaming.py)."""
-        return renamed(_local(state), number, numbers)
+        return rename_local_state(_cast_state(state), number, numbers)
 
     def rename_message(self, message: Sent, numbers: Sequence[int]) -> Sent:
         """Return a message under new node numbers (renaming.py)."""
-        return message._replace(to=numbers[message.to - 1], body=frozen(renamed_message(thawed(message.body), numbers)))
+        return message._replace(
+            to=numbers[message.to - 1], body=freeze_message(rename_message_body(thaw_message(message.body), numbers))
+        )
 
     # ---- objects of the package
 
@@ -135,17 +146,17 @@ class PySyncObj:
 
     @cached_property
     def _processes(self) -> list[Process]:
-        return [self._process(number) for number in range(1, self._settings.members + 1)]
+        return [self._create_process(number) for number in range(1, self._settings.members + 1)]
 
-    def _process(self, number: int, journal: Path | None = None) -> Process:
+    def _create_process(self, number: int, journal: Path | None = None) -> Process:
         return Process(self._module, self._settings, number, journal)
 
-    def _loaded(self, number: int, local: Local) -> Process:
+    def _load(self, number: int, local: Local) -> Process:
         process = self._processes[number - 1]
         process.load(local)
         return process
 
-    def _answer(self, process: Process, before: Local, effect: Callable[[], None]) -> Answer:
+    def _run_step(self, process: Process, before: Local, effect: Callable[[], None]) -> Answer:
         try:
             effect()
         except Exception as error:
@@ -154,14 +165,14 @@ class PySyncObj:
         if self._stores_term and (before.term, before.voted_for) != (after.term, after.voted_for):
             after = after._replace(stored_commit=before.commit)
         in_order = sorted(process.posted, key=itemgetter(0))  # the package iterates over a set, in any order
-        return Answer(after, tuple([sent(to, message) for to, message in in_order]))
+        return Answer(after, tuple([convert_sent(to, message) for to, message in in_order]))
 
     @property
     def _stores_term(self) -> bool:
         """Whether its journal keeps term and vote."""
         return hasattr(self._processes[0].journal, "setCurrentTerm")
 
-    def _restarted(self, number: int, before: Local) -> Local:
+    def _restart(self, number: int, before: Local) -> Local:
         with tempfile.TemporaryDirectory() as directory, warnings.catch_warnings():
             warnings.simplefilter("ignore", ResourceWarning)  # its journal does not close a file
             path = Path(directory) / "journal"
@@ -173,7 +184,7 @@ class PySyncObj:
                 journal.setCurrentTerm(before.term, f"n{before.voted_for}" if before.voted_for else None)
             journal.onOneSecondTimer()
             journal._destroy()
-            process = self._process(number, path)
+            process = self._create_process(number, path)
             try:
                 process.tick()
                 return process.read(before.stored_commit)
@@ -181,20 +192,20 @@ class PySyncObj:
                 process.destroy()
 
 
-def sent(to: int, message: Mapping[str, Any]) -> Sent:
+def convert_sent(to: int, message: Mapping[str, Any]) -> Sent:
     """Convert a message that the package has sent."""
     type_ = str(message["type"])
     term = message.get("term")
     next_index = message.get("next_node_idx")
-    acknowledges = next_index - 1 if type_ == ANSWER_TO_APPEND and message["success"] and isinstance(next_index, int) else None
-    return Sent(to, type_, frozen(message), term if isinstance(term, int) else None, acknowledges)
+    acknowledges = next_index - 1 if type_ == APPEND_RESPONSE and message["success"] and isinstance(next_index, int) else None
+    return Sent(to, type_, freeze_message(message), term if isinstance(term, int) else None, acknowledges)
 
 
-def _data(command: bytes) -> str:
+def _describe_command(command: bytes) -> str:
     """Describe a command by its length and its letter, as it may be long. The first entry of a leader has no data."""
     return "" if command == NO_OP else f"{len(command)} bytes: {command[1:2].decode()}"
 
 
-def _local(state: State) -> Local:
+def _cast_state(state: State) -> Local:
     assert isinstance(state, Local)
     return state

@@ -24,10 +24,10 @@ from pathlib import Path
 from types import ModuleType, TracebackType
 from typing import Any
 
-from kubeproof.conformance.nodes.cluster import in_brief
+from kubeproof.conformance.nodes.cluster import format_briefly
 from kubeproof.conformance.nodes.node import Sent
-from kubeproof.conformance.nodes.pysyncobj.node import sent
-from kubeproof.conformance.nodes.pysyncobj.process import Process, Settings, frozen
+from kubeproof.conformance.nodes.pysyncobj.node import convert_sent
+from kubeproof.conformance.nodes.pysyncobj.process import Process, Settings, freeze_message
 from kubeproof.conformance.nodes.pysyncobj.scratch_members import Members, NotDelivered
 
 HOST = "127.0.0.1"
@@ -41,7 +41,7 @@ LENGTH = struct.Struct("i")
 """The length that precedes each message (the package's tcp_connection.py)."""
 
 
-class Line:
+class Channel:
     """One direction of a connection: whole messages, as they are on the wire. The first `_told` of them have been reported."""
 
     def __init__(self, source: socket.socket, target: socket.socket) -> None:
@@ -51,7 +51,7 @@ class Line:
         self._held: deque[bytes] = deque()
         self._told = 0
 
-    def held(self) -> int:
+    def count_held(self) -> int:
         """Read the available bytes, and return the number of messages held."""
         while select.select([self._source], [], [], 0)[0] and (read := self._source.recv(READ_BYTES)):
             self._read += read
@@ -60,22 +60,22 @@ class Line:
             self._read = self._read[size:]
         return len(self._held)
 
-    def fresh(self) -> int:
+    def count_unreported(self) -> int:
         """Return the number of held messages that have not been reported."""
-        return self.held() - self._told
+        return self.count_held() - self._told
 
-    def tell(self) -> list[Any]:
+    def report(self) -> list[Any]:
         """Return the held messages that have not been reported, and mark them as reported."""
-        fresh = [_message(framed) for framed in list(self._held)[self._told :]]
+        fresh = [_decode_message(framed) for framed in list(self._held)[self._told :]]
         self._told = len(self._held)
         return fresh
 
-    def let_pass(self) -> Any:
+    def forward(self) -> Any:
         """Forward the oldest message, and return it."""
         framed = self._held.popleft()
         self._told = max(0, self._told - 1)
         self._target.sendall(framed)
-        return _message(framed)
+        return _decode_message(framed)
 
 
 class Relay:
@@ -86,9 +86,9 @@ class Relay:
         self._server = socket.create_server((HOST, 0))
         self.port: int = self._server.getsockname()[1]
         self._sockets: list[socket.socket] = []
-        self.lines: tuple[Line, Line] | None = None
+        self.lines: tuple[Channel, Channel] | None = None
         """The directions from and to the member that connects; None until that member has identified itself."""
-        self._greeting: tuple[Line, Line] | None = None
+        self._greeting: tuple[Channel, Channel] | None = None
 
     def connect(self) -> None:
         """Accept a connection if there is one, and forward its first message as soon as it has arrived."""
@@ -96,9 +96,9 @@ class Relay:
             one = self._server.accept()[0]
             other = socket.create_connection((HOST, self._listens))
             self._sockets = [one, other]
-            self._greeting = Line(one, other), Line(other, one)
-        if self._greeting is not None and self._greeting[0].held():
-            self._greeting[0].let_pass()
+            self._greeting = Channel(one, other), Channel(other, one)
+        if self._greeting is not None and self._greeting[0].count_held():
+            self._greeting[0].forward()
             self.lines = self._greeting
             self._greeting = None
 
@@ -162,8 +162,10 @@ class ConnectedMembers(Members):
 
     # ---- connections
 
-    def _started(self, number: int) -> ConnectedProcess:
-        nodes = [_node(self._module, address, self._relays.get((number, other))) for other, address in self._addresses.items()]
+    def _start(self, number: int) -> ConnectedProcess:
+        nodes = [
+            _make_peer(self._module, address, self._relays.get((number, other))) for other, address in self._addresses.items()
+        ]
         return ConnectedProcess(self._module, self._settings, number, self._journals[number], nodes)
 
     def _restart(self, number: int) -> None:
@@ -188,10 +190,10 @@ class ConnectedMembers(Members):
         """Wait until all members are connected. Their own ticks connect them."""
         for process in self._processes.values():
             process.tick()
-        if not self._wait(self._all_are_connected, *self._processes):
+        if not self._wait(self._try_connecting, *self._processes):
             raise NotDelivered(f"members are not connected after {WAIT_S:g} s")
 
-    def _all_are_connected(self) -> bool:
+    def _try_connecting(self) -> bool:
         """Let the relays accept new connections, and return whether all members are connected."""
         for relay in self._relays.values():
             relay.connect()
@@ -200,7 +202,7 @@ class ConnectedMembers(Members):
             for (connects, listens), relay in self._relays.items()
         )
 
-    def _line(self, sender: int, receiver: int) -> Line:
+    def _get_channel(self, sender: int, receiver: int) -> Channel:
         forth = self._relays.get((sender, receiver))
         back = self._relays.get((receiver, sender))
         lines = (forth or back).lines  # type: ignore[union-attr]
@@ -218,36 +220,36 @@ class ConnectedMembers(Members):
     # ---- messages
 
     def _receive(self, number: int, sender: int, message: Sent) -> None:
-        line = self._line(sender, number)
+        line = self._get_channel(sender, number)
         process = self._processes[number]
-        if not line.held():
+        if not line.count_held():
             raise NotDelivered(f"no message is in flight from member {sender}")
-        passed = frozen(line.let_pass())
+        passed = freeze_message(line.forward())
         taken = process.taken
         if passed != message.body:
-            raise NotDelivered(f"the next message from member {sender} is {in_brief(passed)}")
+            raise NotDelivered(f"the next message from member {sender} is {format_briefly(passed)}")
         if not self._wait(lambda: process.taken > taken, number):
             raise NotDelivered(f"a message from member {sender} does not arrive in {WAIT_S:g} s")
 
-    def _posted(self, number: int, receivers: tuple[int, ...]) -> tuple[Sent, ...]:
+    def _collect_sent(self, number: int, receivers: tuple[int, ...]) -> tuple[Sent, ...]:
         """Return all messages that have reached the relays, after a limited wait for the expected ones."""
         expected = Counter(receivers)
-        lines = {other: self._line(number, other) for other in self._processes if other != number}
-        self._wait(lambda: all(line.fresh() >= expected[other] for other, line in lines.items()), number)
-        return tuple([sent(other, message) for other, line in lines.items() for message in line.tell()])
+        lines = {other: self._get_channel(number, other) for other in self._processes if other != number}
+        self._wait(lambda: all(line.count_unreported() >= expected[other] for other, line in lines.items()), number)
+        return tuple([convert_sent(other, message) for other, line in lines.items() for message in line.report()])
 
 
-def _message(framed: bytes) -> Any:
+def _decode_message(framed: bytes) -> Any:
     return pickle.loads(zlib.decompress(framed[LENGTH.size :]))
 
 
-def _node(module: ModuleType, address: str, relay: Relay | None) -> Any:
+def _make_peer(module: ModuleType, address: str, relay: Relay | None) -> Any:
     """Make the object by which a member addresses another one, with the relay's port if it connects through a relay."""
 
-    class Behind(module.TCPNode):  # type: ignore[misc, name-defined]
+    class RelayedNode(module.TCPNode):  # type: ignore[misc, name-defined]
         @property
         def port(self) -> int:
             assert relay is not None
             return relay.port
 
-    return module.TCPNode(address) if relay is None else Behind(address)
+    return module.TCPNode(address) if relay is None else RelayedNode(address)

@@ -77,7 +77,7 @@ class Process:
             journalFile=None if journal is None else str(journal),
             **conf,
         )
-        transport = None if nodes else _transport(module, self._post)
+        transport = None if nodes else _make_transport(module, self._post)
         self._object = module.SyncObj(self.nodes[number - 1], self._others, configuration, transport=transport)
         self._set(raftElectionDeadline=NEVER, newAppendEntriesTime=NEVER)
         if transport is not None:
@@ -156,11 +156,11 @@ class Process:
             self._get("raftCommitIndex"),
             self._get("raftLastApplied"),
             stored_commit,
-            self._indices("raftNextIndex") if role == LEADER else (),
-            self._indices("raftMatchIndex") if role == LEADER else (),
+            self._read_indices("raftNextIndex") if role == LEADER else (),
+            self._read_indices("raftMatchIndex") if role == LEADER else (),
         )
 
-    def _indices(self, name: str) -> tuple[int, ...]:
+    def _read_indices(self, name: str) -> tuple[int, ...]:
         return tuple([self._get(name)[node] for node in self._others])
 
     @property
@@ -184,8 +184,8 @@ class _NothingToPoll:
     def poll(self, timeout: float) -> None: ...
 
 
-def _transport(module: ModuleType, post: Any) -> Any:
-    class Ours(module.Transport):  # type: ignore[misc, name-defined]
+def _make_transport(module: ModuleType, post: Any) -> Any:
+    class InMemoryTransport(module.Transport):  # type: ignore[misc, name-defined]
         ready = True
 
         def waitReady(self) -> None: ...  # noqa: N802 (its interface)
@@ -196,14 +196,14 @@ def _transport(module: ModuleType, post: Any) -> Any:
             post(node, message)
             return True
 
-    return Ours(None, None, None)
+    return InMemoryTransport(None, None, None)
 
 
-def frozen(message: Mapping[str, Any]) -> Hashable:
+def freeze_message(message: Mapping[str, Any]) -> Hashable:
     """Convert a message to a hashable value."""
     return tuple(sorted((key, tuple(value) if isinstance(value, list) else value) for key, value in message.items()))
 
 
-def thawed(message: Any) -> dict[str, Any]:
+def thaw_message(message: Any) -> dict[str, Any]:
     """Convert a hashable value back to the message."""
     return {key: list(value) if key == "entries" else value for key, value in message}

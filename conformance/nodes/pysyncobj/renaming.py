@@ -19,34 +19,34 @@ FIRST_LETTER = ord("a")
 Entry = tuple[bytes, int, int]
 
 
-def renamed(local: Local, number: int, numbers: Sequence[int]) -> Local:
+def rename_local_state(local: Local, number: int, numbers: Sequence[int]) -> Local:
     """Convert the state of node `number`."""
     new = {0: 0, **dict(enumerate(numbers, 1))}
     others = [new[other] for other in range(1, len(numbers) + 1) if other != number]
     return local._replace(
         voted_for=new[local.voted_for],
         leader=new[local.leader],
-        log=renamed_entries(local.log, numbers),
-        next_index=_in_order(others, local.next_index),
-        match_index=_in_order(others, local.match_index),
+        log=rename_entries(local.log, numbers),
+        next_index=_reorder(others, local.next_index),
+        match_index=_reorder(others, local.match_index),
     )
 
 
-def renamed_message(message: Mapping[str, Any], numbers: Sequence[int]) -> dict[str, Any]:
+def rename_message_body(message: Mapping[str, Any], numbers: Sequence[int]) -> dict[str, Any]:
     """Convert a message: only its entries depend on node numbers. InvalidInput for a part of an entry, which is unreadable."""
     if "transmission" in message:
         raise InvalidInput("symmetry", None, "expected commands that are smaller than a batch, as parts of one cannot be renamed")
-    entries = list(renamed_entries(message.get("entries", ()), numbers))
+    entries = list(rename_entries(message.get("entries", ()), numbers))
     return {**message, "entries": entries} if "entries" in message else dict(message)
 
 
-def renamed_entries(entries: Sequence[Entry], numbers: Sequence[int]) -> tuple[Entry, ...]:
+def rename_entries(entries: Sequence[Entry], numbers: Sequence[int]) -> tuple[Entry, ...]:
     """Convert entries: each command consists of the letter of the node that proposed it."""
     old = bytes(range(FIRST_LETTER, FIRST_LETTER + len(numbers)))
     letters = bytes.maketrans(old, bytes(FIRST_LETTER + number - 1 for number in numbers))
     return tuple([(command[:1] + command[1:].translate(letters), index, term) for command, index, term in entries])
 
 
-def _in_order(others: Sequence[int], indices: Sequence[int]) -> tuple[int, ...]:
+def _reorder(others: Sequence[int], indices: Sequence[int]) -> tuple[int, ...]:
     """Sort indices by the new numbers of their nodes. Followers have no indices."""
     return tuple([index for _, index in sorted(zip(others, indices, strict=False))])

@@ -15,9 +15,9 @@ from types import TracebackType
 from kubeproof.conformance.nodes.cluster import BREAK, Delivered
 from kubeproof.conformance.nodes.node import RESTART, Answer, Event, Observed, Sent
 from kubeproof.conformance.nodes.pysyncobj import versions
-from kubeproof.conformance.nodes.pysyncobj.node import PySyncObj, sent
-from kubeproof.conformance.nodes.pysyncobj.process import Local, Process, Settings, frozen
-from kubeproof.conformance.nodes.pysyncobj.scratch import Asked, Told
+from kubeproof.conformance.nodes.pysyncobj.node import PySyncObj, convert_sent
+from kubeproof.conformance.nodes.pysyncobj.process import Local, Process, Settings, freeze_message
+from kubeproof.conformance.nodes.pysyncobj.scratch import ReplayedStep, ScheduledStep
 
 
 class NotDelivered(Exception):
@@ -32,7 +32,7 @@ class Members:
         self._module = versions.load(settings.version)
         self._node = PySyncObj(*settings)
         self._journals = {number: folder / f"journal{number}" for number in range(1, settings.members + 1)}
-        self._processes = {number: self._started(number) for number in self._journals}
+        self._processes = {number: self._start(number) for number in self._journals}
         self._sent: dict[tuple[int, int, Hashable], bytes] = {}
 
     def __enter__(self) -> Members:
@@ -42,41 +42,41 @@ class Members:
         for process in self._processes.values():
             process.destroy()
 
-    def take(self, scheduled: Asked) -> Told:
+    def take(self, scheduled: ScheduledStep) -> ReplayedStep:
         """Run the next step of the schedule."""
         number, cause, receivers = scheduled
         between: list[Observed] = []
         try:
             if isinstance(cause, Delivered):
                 self._receive(number, cause.sender, cause.message)
-                between.append(self._node.observe(number, self._seen(number)))
+                between.append(self._node.observe(number, self._read_state(number)))
                 self._processes[number].tick()
             elif cause.name == BREAK:
                 assert isinstance(cause.argument, int)
                 self._break(number, cause.argument)
-                return Told(None)
+                return ReplayedStep(None)
             elif cause.name == RESTART:
                 self._restart(number)
             else:
-                self._happen(number, cause)
+                self._fire_event(number, cause)
         except Exception as error:
-            return Told(None, f"{type(error).__name__}: {error}")
-        return Told(Answer(self._seen(number), self._posted(number, receivers), tuple(between)))
+            return ReplayedStep(None, f"{type(error).__name__}: {error}")
+        return ReplayedStep(Answer(self._read_state(number), self._collect_sent(number, receivers), tuple(between)))
 
     # ---- starts and messages
 
-    def _started(self, number: int) -> Process:
+    def _start(self, number: int) -> Process:
         return Process(self._module, self._settings, number, self._journals[number])
 
     def _restart(self, number: int) -> None:
         self._processes[number].destroy()
-        self._processes[number] = self._started(number)
+        self._processes[number] = self._start(number)
         self._processes[number].tick()
 
     def _break(self, one: int, other: int) -> None:
         """Break a connection. This needs no action: the schedule delivers none of the messages in flight."""
 
-    def _happen(self, number: int, event: Event) -> None:
+    def _fire_event(self, number: int, event: Event) -> None:
         self._node.happen(self._processes[number], number, event)
 
     def _receive(self, number: int, sender: int, message: Sent) -> None:
@@ -85,14 +85,14 @@ class Members:
             raise NotDelivered(f"member {sender} has not sent this message")
         self._processes[number].receive(sender, pickle.loads(self._sent[sender, number, message.body]))
 
-    def _posted(self, number: int, receivers: tuple[int, ...]) -> tuple[Sent, ...]:  # noqa: ARG002 (over TCP they matter)
+    def _collect_sent(self, number: int, receivers: tuple[int, ...]) -> tuple[Sent, ...]:  # noqa: ARG002 (over TCP they matter)
         posted = self._processes[number].posted
         self._processes[number].posted = []
         for to, message in posted:
-            self._sent[number, to, frozen(message)] = pickle.dumps(message)
-        return tuple([sent(to, message) for to, message in posted])
+            self._sent[number, to, freeze_message(message)] = pickle.dumps(message)
+        return tuple([convert_sent(to, message) for to, message in posted])
 
-    def _seen(self, number: int) -> Local:
+    def _read_state(self, number: int) -> Local:
         """Read the state of a member, with the log that is on its disk."""
         journal = self._module.createJournal(str(self._journals[number]))
         try:

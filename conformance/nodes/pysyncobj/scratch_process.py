@@ -12,11 +12,11 @@ from pathlib import Path
 
 from kubeproof.conformance.nodes.pysyncobj.over_tcp_members import ConnectedMembers
 from kubeproof.conformance.nodes.pysyncobj.process import Settings
-from kubeproof.conformance.nodes.pysyncobj.scratch import Asked, Told
+from kubeproof.conformance.nodes.pysyncobj.scratch import ReplayedStep, ScheduledStep
 from kubeproof.conformance.nodes.pysyncobj.scratch_members import Members
 
 
-def told(settings: Settings, schedule: list[Asked], *, over_tcp: bool) -> list[Told]:
+def run_schedule(settings: Settings, schedule: list[ScheduledStep], *, over_tcp: bool) -> list[ReplayedStep]:
     """Run a schedule with members that have just started."""
     kind = ConnectedMembers if over_tcp else Members
     with tempfile.TemporaryDirectory() as folder, kind(settings, Path(folder)) as members:
@@ -25,4 +25,4 @@ def told(settings: Settings, schedule: list[Asked], *, over_tcp: bool) -> list[T
 
 if __name__ == "__main__":
     settings, schedules, over_tcp = pickle.load(sys.stdin.buffer)
-    sys.stdout.buffer.write(pickle.dumps([told(settings, schedule, over_tcp=over_tcp) for schedule in schedules]))
+    sys.stdout.buffer.write(pickle.dumps([run_schedule(settings, schedule, over_tcp=over_tcp) for schedule in schedules]))

@@ -27,17 +27,17 @@ SHA256 = {
 PACKAGE = "pysyncobj"
 
 
-def release(version: str) -> Release:
+def get_release(version: str) -> Release:
     """Return one of these versions, which have no dependencies."""
     return Release(Distribution(PACKAGE, version, SHA256[version]), (PACKAGE,))
 
 
 def is_installed(version: str) -> bool:
-    return release(version).is_installed()
+    return get_release(version).is_installed()
 
 
 def load(version: str) -> ModuleType:
     """Import the module `pysyncobj.syncobj` of a version. Raises NotInstalled."""
     logging.getLogger(PACKAGE).addHandler(logging.NullHandler())
     logging.getLogger(PACKAGE).propagate = False  # its log repeats what the properties report
-    return release(version).load(f"{PACKAGE}.syncobj")
+    return get_release(version).load(f"{PACKAGE}.syncobj")

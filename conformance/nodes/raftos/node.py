@@ -29,7 +29,7 @@ from kubeproof.conformance.nodes.node import (
     State,
 )
 from kubeproof.conformance.nodes.raftos import scratch
-from kubeproof.conformance.nodes.raftos.process import CANDIDATE, LEADER, STEP_DOWN, Local, Process, Surroundings
+from kubeproof.conformance.nodes.raftos.process import CANDIDATE, LEADER, STEP_DOWN, FakeEnvironment, Local, Process
 from kubeproof.conformance.nodes.raftos.release import RELEASE
 
 ROLES = {LEADER: Role.LEADER, CANDIDATE: Role.CANDIDATE}
@@ -46,13 +46,13 @@ class Raftos:
 
     def initial(self, number: int) -> State:
         """Return the state of a node without files."""
-        process = Process(number, self._members, Surroundings())
+        process = Process(number, self._members, FakeEnvironment())
         process.start()
         return process.read()
 
     def events(self, number: int, state: State) -> Iterator[Event]:  # noqa: ARG002
         """Yield expired timers, a client's proposal to a leader, and restarts."""
-        role = _local(state).role
+        role = _cast_state(state).role
         if role == LEADER:
             yield Event(HEARTBEAT)
             yield Event(PROPOSE)
@@ -62,16 +62,16 @@ class Raftos:
     def step(self, number: int, state: State, event: Event) -> Answer | None:
         """Take one of these events."""
         if event.name == RESTART:
-            return self._answer(number, _local(state), Process.start, restarts=True)
-        return self._answer(number, _local(state), lambda process: process.happen(event))
+            return self._run_step(number, _cast_state(state), Process.start, restarts=True)
+        return self._run_step(number, _cast_state(state), lambda process: process.fire_event(event))
 
     def receive(self, number: int, state: State, sender: int, message: Sent) -> Answer | None:
         """Deliver a datagram."""
-        return self._answer(number, _local(state), lambda process: process.receive(sender, message.body))
+        return self._run_step(number, _cast_state(state), lambda process: process.receive(sender, message.body))
 
     def observe(self, number: int, state: State) -> Observed:
         """Convert a state to an observation. The log begins at index 1; the entry 0 stands for the empty log."""
-        local = _local(state)
+        local = _cast_state(state)
         others = [other for other in range(1, self._members + 1) if other != number]
         progress = zip(others, local.match_index, local.next_index, strict=False)
         return Observed(
@@ -87,8 +87,8 @@ class Raftos:
         """Replay paths from scratch: see scratch.py."""
         scratch.retake(self._members, ways)
 
-    def _answer(self, number: int, before: Local, effect: Callable[[Process], None], *, restarts: bool = False) -> Answer:
-        surroundings = Surroundings()
+    def _run_step(self, number: int, before: Local, effect: Callable[[Process], None], *, restarts: bool = False) -> Answer:
+        surroundings = FakeEnvironment()
         process = Process(number, self._members, surroundings)
         process.load(before)
         try:
@@ -96,10 +96,10 @@ class Raftos:
                 process = Process(number, self._members, surroundings)
             effect(process)
         except Exception as error:
-            raise Panic(scratch.last_words(error)) from error
-        return Answer(process.read(), process.sent())
+            raise Panic(scratch.format_panic(error)) from error
+        return Answer(process.read(), process.take_sent())
 
 
-def _local(state: State) -> Local:
+def _cast_state(state: State) -> Local:
     assert isinstance(state, Local)
     return state

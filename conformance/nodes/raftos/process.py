@@ -17,7 +17,7 @@ from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.nodes.node import CAMPAIGN, HEARTBEAT, PROPOSE, Event, Sent
-from kubeproof.conformance.nodes.raftos.release import package
+from kubeproof.conformance.nodes.raftos.release import import_raftos
 
 FOLLOWER = "Follower"
 CANDIDATE = "Candidate"
@@ -27,7 +27,7 @@ HOST = "node"
 """Nodes have the address (HOST, number)."""
 KEY = "key"
 """The key that all clients write."""
-ANSWER_TO_APPEND = "append_entries_response"
+APPEND_RESPONSE = "append_entries_response"
 STEP_DOWN = "step_down"
 """A candidate or leader steps down: it was not elected in time, or too few nodes have responded to its heartbeats."""
 
@@ -55,11 +55,11 @@ class Local(NamedTuple):
 class Process:
     """A node by its number, in a cluster of `members`, on a disk that may contain its earlier files."""
 
-    def __init__(self, number: int, members: int, surroundings: Surroundings) -> None:
+    def __init__(self, number: int, members: int, surroundings: FakeEnvironment) -> None:
         self._number = number
         self._loop = surroundings.loop
         self._others = [other for other in range(1, members + 1) if other != number]
-        raftos = package()
+        raftos = import_raftos()
         surroundings.enter(raftos)
         self._classes = raftos.state
         self._node = raftos.server.Node((HOST, number), self._loop)
@@ -73,7 +73,7 @@ class Process:
         """Start the node, as the package does when its socket is open."""
         self._run(self._node.state.start)
 
-    def happen(self, event: Event) -> None:
+    def fire_event(self, event: Event) -> None:
         """Let a timer expire, or let a client write to the leader. The client's response is ignored."""
         role = self._node.state.state
         if event.name == PROPOSE:
@@ -86,7 +86,7 @@ class Process:
 
     def receive(self, sender: int, message: Hashable) -> None:
         """Deliver a datagram."""
-        self._run(lambda: self._node.request_handler({**thawed(message), "sender": (HOST, sender)}))
+        self._run(lambda: self._node.request_handler({**thaw_message(message), "sender": (HOST, sender)}))
 
     def _run(self, effect: Callable[[], object]) -> None:
         try:
@@ -95,17 +95,17 @@ class Process:
         finally:
             self._loop.forget()
 
-    def sent(self) -> tuple[Sent, ...]:
+    def take_sent(self) -> tuple[Sent, ...]:
         """Return the messages sent since the last call, sorted by receiver: the package sends them in the order of a set."""
-        requests = [(request["destination"][1], request["data"]) for request in self._node.requests.taken()]
-        return tuple([_sent(to, message) for to, message in sorted(requests, key=lambda addressed: addressed[0])])
+        requests = [(request["destination"][1], request["data"]) for request in self._node.requests.drain()]
+        return tuple([_convert_sent(to, message) for to, message in sorted(requests, key=lambda addressed: addressed[0])])
 
     # ---- local states
 
     def load(self, local: Local) -> None:
         """Load a local state."""
         state = self._node.state
-        state.storage.update({"term": local.term, "voted_for": _id(local.voted_for) if local.voted_for else None})
+        state.storage.update({"term": local.term, "voted_for": _format_id(local.voted_for) if local.voted_for else None})
         for term, value in local.log:
             state.log.write(term, {KEY: value})
         state.log.commit_index = local.commit
@@ -114,7 +114,7 @@ class Process:
         if local.role == CANDIDATE:
             role.vote_count = local.votes
         if local.role == LEADER:
-            ids = [_id(other) for other in self._others]
+            ids = [_format_id(other) for other in self._others]
             state.log.next_index = dict(zip(ids, local.next_index, strict=True))
             state.log.match_index = dict(zip(ids, local.match_index, strict=True))
             role.heartbeat_timer.start()
@@ -128,26 +128,26 @@ class Process:
         role = type(state.state).__name__
         storage = state.storage
         log = state.log
-        indices = (self._indices(log.next_index), self._indices(log.match_index)) if role == LEADER else ()
+        indices = (self._order_indices(log.next_index), self._order_indices(log.match_index)) if role == LEADER else ()
         return Local(
             role,
             storage.term,
-            _number(storage.voted_for) if storage.voted_for else 0,
+            _parse_number(storage.voted_for) if storage.voted_for else 0,
             state.state.vote_count if role == CANDIDATE else 0,
-            _values(log.cache),
+            _freeze_entries(log.cache),
             log.commit_index,
             log.last_applied,
             *indices,
         )
 
-    def _indices(self, by_id: Mapping[str, int]) -> tuple[int, ...]:
-        return tuple([by_id[_id(other)] for other in self._others])
+    def _order_indices(self, by_id: Mapping[str, int]) -> tuple[int, ...]:
+        return tuple([by_id[_format_id(other)] for other in self._others])
 
 
 # ---- environment
 
 
-class Surroundings:
+class FakeEnvironment:
     """The environment of one or several nodes: a loop, and a disk on which each node has files of its own."""
 
     def __init__(self) -> None:
@@ -206,7 +206,7 @@ class Queue:
     async def put(self, item: Mapping[str, Any]) -> None:
         self._items.append(item)
 
-    def taken(self) -> list[Mapping[str, Any]]:
+    def drain(self) -> list[Mapping[str, Any]]:
         """Return the items added since the last call."""
         items = self._items
         self._items = []
@@ -248,33 +248,35 @@ class Loop:
 # ---- hashable values
 
 
-def _sent(to: int, message: Mapping[str, Any]) -> Sent:
-    has_appended = message["type"] == ANSWER_TO_APPEND and message["success"]
-    return Sent(to, message["type"], frozen(message), message["term"], message["last_log_index"] if has_appended else None)
+def _convert_sent(to: int, message: Mapping[str, Any]) -> Sent:
+    has_appended = message["type"] == APPEND_RESPONSE and message["success"]
+    return Sent(
+        to, message["type"], freeze_message(message), message["term"], message["last_log_index"] if has_appended else None
+    )
 
 
-def _id(number: int) -> str:
+def _format_id(number: int) -> str:
     return f"{HOST}:{number}"
 
 
-def _number(id_: str) -> int:
+def _parse_number(id_: str) -> int:
     return int(id_.rpartition(":")[2])
 
 
-def _values(entries: list[dict[str, Any]]) -> tuple[tuple[int, str], ...]:
+def _freeze_entries(entries: list[dict[str, Any]]) -> tuple[tuple[int, str], ...]:
     return tuple([(entry["term"], entry["command"][KEY]) for entry in entries])
 
 
-def frozen(message: Mapping[str, Any]) -> tuple[tuple[str, Hashable], ...]:
+def freeze_message(message: Mapping[str, Any]) -> tuple[tuple[str, Hashable], ...]:
     """Convert a message to a hashable value. The numbers of requests are replaced by 0, also in responses."""
-    converters: dict[str, Callable[[Any], Hashable]] = {"entries": _values, "request_id": lambda _: 0}
+    converters: dict[str, Callable[[Any], Hashable]] = {"entries": _freeze_entries, "request_id": lambda _: 0}
     return tuple([(name, converters[name](value) if name in converters else value) for name, value in sorted(message.items())])
 
 
-def thawed(message: Any) -> dict[str, Any]:
+def thaw_message(message: Any) -> dict[str, Any]:
     """Convert a hashable value back to the message."""
-    return {name: _entries(value) if name == "entries" else value for name, value in message}
+    return {name: _thaw_entries(value) if name == "entries" else value for name, value in message}
 
 
-def _entries(values: tuple[tuple[int, str], ...]) -> list[dict[str, Any]]:
+def _thaw_entries(values: tuple[tuple[int, str], ...]) -> list[dict[str, Any]]:
     return [{"term": term, "command": {KEY: value}} for term, value in values]

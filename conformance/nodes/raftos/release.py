@@ -20,7 +20,7 @@ RELEASE = Release(
 )
 
 
-def package() -> Any:
+def import_raftos() -> Any:
     """Import the module `raftos`. Raises NotInstalled."""
     logging.getLogger("raftos").addHandler(logging.NullHandler())
     logging.getLogger("raftos").propagate = False  # its log reports that cryptography is missing

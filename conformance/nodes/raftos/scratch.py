@@ -17,7 +17,7 @@ from kubeproof.conformance.nodes.cluster import Delivered
 from kubeproof.conformance.nodes.member import Member, Panicked
 from kubeproof.conformance.nodes.node import RESTART
 from kubeproof.conformance.nodes.node import Event as NodeEvent
-from kubeproof.conformance.nodes.raftos.process import Process, Surroundings
+from kubeproof.conformance.nodes.raftos.process import FakeEnvironment, Process
 from kubeproof.conformance.nodes.raftos.release import RELEASE
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -25,12 +25,12 @@ from kubeproof.conformance.run.verdict import InvalidInput
 def retake(members: int, ways: Sequence[Way]) -> None:
     """Replay paths. InvalidInput names the first step with a different result."""
     with ProcessPoolExecutor(1, get_context("spawn")) as fresh:
-        for difference in fresh.map(first_difference, [members] * len(ways), ways):
+        for difference in fresh.map(find_first_difference, [members] * len(ways), ways):
             if difference is not None:
                 raise InvalidInput(RELEASE.name, None, f"diverges in a replay from scratch: {difference}")
 
 
-def first_difference(members: int, path: Way) -> str | None:
+def find_first_difference(members: int, path: Way) -> str | None:
     """Describe the first step with a different result. Return None if there is none."""
     cluster = _Cluster(members)
     for position, (action, _) in enumerate(path, 1):
@@ -43,7 +43,7 @@ def first_difference(members: int, path: Way) -> str | None:
     return None
 
 
-def last_words(error: Exception) -> str:
+def format_panic(error: Exception) -> str:
     """Format the exception that makes a node panic."""
     return f"{type(error).__name__}: {error}"
 
@@ -53,7 +53,7 @@ class _Cluster:
 
     def __init__(self, members: int) -> None:
         self._members = members
-        self._surroundings = Surroundings()
+        self._surroundings = FakeEnvironment()
         self._processes: dict[int, Process] = {}
         self._dead: dict[int, Panicked] = {}
 
@@ -61,14 +61,14 @@ class _Cluster:
         """Take a step. Returns the state that it reaches, and the messages sent. A node that has panicked ignores it."""
         if number not in self._dead:
             try:
-                self._how(number, cause)()
+                self._prepare_step(number, cause)()
             except Exception as error:
-                self._dead[number] = Panicked(number, last_words(error))
+                self._dead[number] = Panicked(number, format_panic(error))
         if number in self._dead:
             return self._dead[number], ()
-        return self._processes[number].read(), self._processes[number].sent()
+        return self._processes[number].read(), self._processes[number].take_sent()
 
-    def _how(self, number: int, cause: Event | Message) -> Callable[[], None]:
+    def _prepare_step(self, number: int, cause: Event | Message) -> Callable[[], None]:
         if number not in self._processes:
             self._start(number)
         process = self._processes[number]
@@ -78,7 +78,7 @@ class _Cluster:
             return lambda: process.receive(sender, message.body)
         if cause.name == RESTART:
             return lambda: self._start(number)
-        return lambda: process.happen(NodeEvent(cause.name, cause.argument))
+        return lambda: process.fire_event(NodeEvent(cause.name, cause.argument))
 
     def _start(self, number: int) -> None:
         self._processes[number] = Process(number, self._members, self._surroundings)

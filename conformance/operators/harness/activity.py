@@ -28,15 +28,17 @@ THREAD_COUNT = 17
 
 
 class Probe(Protocol):
-    """Processes were idle at one moment if `are_asleep` holds between two equal results of `progress`, `interval_s` apart."""
+    """Processes were idle at one moment if `are_asleep` holds between two equal results of `read_progress`,
+    `choose_interval_s` apart.
+    """
 
-    def progress(self, pids: Collection[int]) -> Hashable:
+    def read_progress(self, pids: Collection[int]) -> Hashable:
         """Return a value that changes whenever one of their threads has run."""
 
     def are_asleep(self, pids: Collection[int]) -> bool:
         """Whether none of their threads runs, or waits for a processor or a disk."""
 
-    def interval_s(self) -> float:
+    def choose_interval_s(self) -> float:
         """Return how long to wait between the two readings."""
 
 
@@ -46,9 +48,9 @@ class ThreadProbe:
     def __init__(self) -> None:
         self._processes: dict[int, _Threads] = {}
 
-    def progress(self, pids: Collection[int]) -> Hashable:
+    def read_progress(self, pids: Collection[int]) -> Hashable:
         """Return the processor time of each process in nanoseconds."""
-        return tuple(map(_processor_ns, pids))
+        return tuple(map(_read_processor_ns, pids))
 
     def are_asleep(self, pids: Collection[int]) -> bool:
         """Whether all threads are asleep."""
@@ -56,7 +58,7 @@ class ThreadProbe:
             self._processes = {pid: _Threads(pid, OPEN_MAX // len(pids)) for pid in pids}
         return all(threads.are_asleep() for threads in self._processes.values())
 
-    def interval_s(self) -> float:
+    def choose_interval_s(self) -> float:
         """Return 0: the states are exact, so there is no need to wait."""
         return 0
 
@@ -71,14 +73,14 @@ class _Threads:
 
     def are_asleep(self) -> bool:
         """Whether all threads sleep. They are listed again only if one has exited or their number has changed."""
-        is_asleep, are_current = self._look()
+        is_asleep, are_current = self._read_states()
         if is_asleep and not are_current:
-            paths = [f"{folder}/stat" for folder in _threads(self._pid)]
-            self._readers = [_reader(path) if n < self._open_max else partial(_read, path) for n, path in enumerate(paths)]
-            is_asleep, _ = self._look()
+            paths = [f"{folder}/stat" for folder in _list_threads(self._pid)]
+            self._readers = [_open_reader(path) if n < self._open_max else partial(_read, path) for n, path in enumerate(paths)]
+            is_asleep, _ = self._read_states()
         return is_asleep
 
-    def _look(self) -> tuple[bool, bool]:
+    def _read_states(self) -> tuple[bool, bool]:
         """Whether the known threads sleep, and whether they are all that the process has."""
         are_current = bool(self._readers)
         for number, read in enumerate(self._readers):
@@ -94,7 +96,7 @@ class _Threads:
 class SamplingProbe:
     """Where the states of threads are hidden, as on macOS, a process is idle if it has not run for a while."""
 
-    def progress(self, pids: Collection[int]) -> Hashable:
+    def read_progress(self, pids: Collection[int]) -> Hashable:
         """Return the processor time and the context switches of each process."""
         found = []
         for pid in pids:
@@ -107,48 +109,50 @@ class SamplingProbe:
         """Return True, since the state is of no use: macOS reports every live process as running."""
         return True
 
-    def interval_s(self) -> float:
+    def choose_interval_s(self) -> float:
         """Return several time slices, and more when threads queue for the processors."""
         return SAMPLE_S * max(1.0, psutil.getloadavg()[0] / (psutil.cpu_count() or 1))
 
 
 @cache
-def probe() -> Probe:
+def get_probe() -> Probe:
     """Return the best probe for this system."""
-    is_linux = sys.platform == "linux" and _processor_ns(os.getppid()) is not None and _threads(os.getpid())
+    is_linux = sys.platform == "linux" and _read_processor_ns(os.getppid()) is not None and _list_threads(os.getpid())
     return ThreadProbe() if is_linux else SamplingProbe()
 
 
-def newest_pid() -> int:
+def read_latest_pid() -> int:
     """Return the id of the process or thread that was created last, or 0 if the system does not expose it."""
-    return int(_last_pid()() or 0) if isinstance(probe(), ThreadProbe) else 0
+    return int(_open_last_pid()() or 0) if isinstance(get_probe(), ThreadProbe) else 0
 
 
 @cache
-def _last_pid() -> Callable[[], bytes]:
-    return _reader("/proc/sys/kernel/ns_last_pid")
+def _open_last_pid() -> Callable[[], bytes]:
+    return _open_reader("/proc/sys/kernel/ns_last_pid")
 
 
-def processes_among(pids: Iterable[int]) -> set[int]:
-    """Return the ids that belong to a process, and not to a thread or to nothing. This needs a system with a `newest_pid`."""
-    return {pid for pid in pids if _processor_ns(pid) is not None}
+def filter_processes(pids: Iterable[int]) -> set[int]:
+    """Return the ids that belong to a process, and not to a thread or to nothing. This needs a system with a
+    `read_latest_pid`.
+    """
+    return {pid for pid in pids if _read_processor_ns(pid) is not None}
 
 
-def _processor_ns(pid: int) -> int | None:
+def _read_processor_ns(pid: int) -> int | None:
     try:
         return time.clock_gettime_ns(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) returns
     except OSError:
         return None
 
 
-def _threads(pid: int) -> list[str]:
+def _list_threads(pid: int) -> list[str]:
     try:
         return [f"/proc/{pid}/task/{thread}" for thread in os.listdir(f"/proc/{pid}/task")]
     except OSError:
         return []
 
 
-def _reader(path: str) -> Callable[[], bytes]:
+def _open_reader(path: str) -> Callable[[], bytes]:
     """Return a function that reads a file like `_read`, but keeps it open for as long as the function exists."""
     try:
         descriptor = os.open(path, os.O_RDONLY)

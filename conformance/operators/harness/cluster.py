@@ -29,19 +29,19 @@ from kubeproof.conformance.operators.harness.server import (
     UNRECORDED,
     Origin,
     Server,
-    content,
+    derive_object_key,
     is_lock,
-    key_of,
     only_updates_times,
+    strip_bookkeeping,
 )
 from kubeproof.conformance.operators.harness.wall_clock import WallClock
-from kubeproof.conformance.serve.components import Components, control_plane
+from kubeproof.conformance.serve.components import Components, assemble_control_plane
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.conformance.systems.kubernetes.objects.fields import has
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
 from kubeproof.impl import store
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
@@ -175,7 +175,7 @@ class Cluster:
         self._timers: list[Callable[[], Iterator[tuple[str, float]]]] = []
         # Ties of the scheduler do not depend on the seed, so that a step that names a node means the same in each test.
         is_reversed = order == "reverse"
-        starts = control_plane(
+        starts = assemble_control_plane(
             self.machines,
             Random(0),
             without=self.replacement.names,
@@ -185,7 +185,9 @@ class Cluster:
             cloud=cloud,
             release=operator.release,
         )
-        self.components = Components([partial(self._started, starter) for starter in starts], self.handler, self._read_clock)
+        self.components = Components(
+            [partial(self._start_component, starter) for starter in starts], self.handler, self._read_clock
+        )
 
     @property
     def revision(self) -> int:
@@ -196,7 +198,7 @@ class Cluster:
         """Send a request as the administrator, without webhooks, and return the response."""
         return self.handler.handle(request)[1]
 
-    def begin(self, request: Request, origin: Origin) -> tuple[int, Response | asyncio.Task[Response]]:
+    def start_request(self, request: Request, origin: Origin) -> tuple[int, Response | asyncio.Task[Response]]:
         """Start to handle an external request. If it waits for a webhook, the response is a task."""
         token = ORIGIN.set(origin)
         try:
@@ -206,22 +208,22 @@ class Cluster:
 
     def converge(self) -> None:
         """Run the components until they are done, and take the result as the state from which the test begins."""
-        self.begin_step(0)
+        self.start_step(0)
         self.components.converge(self.jump, syncs=True)
         self.note_settled()
         self._base = dict(self.objects)
         self.writes = []
         self.versions = []
-        self.begin_step(0)
+        self.start_step(0)
 
-    def snapshot(self) -> Snapshot:
+    def take_snapshot(self) -> Snapshot:
         """Return a snapshot from which other clusters can start."""
         return Snapshot(self._store.backend.written(), dict(self.objects), self.now, self.rules.list_creations())
 
-    def state(self) -> State:
+    def collect_state(self) -> State:
         """Return the objects that differ from those at the start, with None for deleted ones."""
         pairs = ((key, self._base.get(key), self.objects.get(key)) for key in sorted({write.key for write in self.writes}))
-        return {key: new for key, old, new in pairs if (old and content(old)) != (new and content(new))}
+        return {key: new for key, old, new in pairs if (old and strip_bookkeeping(old)) != (new and strip_bookkeeping(new))}
 
     def release_locks(self, keys: set[Key]) -> None:
         """Let locks expire, so that the next candidate takes them at its first attempt instead of 15 s later."""
@@ -233,13 +235,13 @@ class Cluster:
             else:
                 resource = Resource("/api/v1", key.resource)
                 text = self.locks[key]["metadata"]["annotations"][LEADER]
-                record = _record(text) | {"holderIdentity": "", "renewTime": timestamp(long_ago)}
+                record = _parse_election_record(text) | {"holderIdentity": "", "renewTime": timestamp(long_ago)}
                 change = {"metadata": {"annotations": {LEADER: json.dumps(record)}}}
             self.read(merge(resource.path(key.namespace, key.name), change))
 
     # ---- time
 
-    def begin_step(self, number: int) -> None:
+    def start_step(self, number: int) -> None:
         """Attribute the following writes to this step."""
         self.step = number
         self._horizon = self.now + HORIZON_S
@@ -250,7 +252,7 @@ class Cluster:
         """Keep the clock jumping for this long, even if only periodic controllers have timers."""
         self._awake_until = max(self._awake_until, self.now + seconds)
 
-    def rest_of_rollout_second(self) -> float:
+    def compute_rollout_wait_s(self) -> float:
         """Return what remains of the second in which the operator has last changed a pod template.
 
         A template may have a timestamp in whole seconds. A step within the same second could not restart the pods by changing
@@ -276,7 +278,7 @@ class Cluster:
             if machine.is_cut_off:
                 continue
             request = merge(requests.LEASES.path(LEASE_NAMESPACE, machine.name), renewal)
-            self.begin(request, Origin(f"kubelet/{machine.name}", "patch"))
+            self.start_request(request, Origin(f"kubelet/{machine.name}", "patch"))
             node = self.objects.get(Key("nodes", "", machine.name))
             if node and not has(node, "Ready"):
                 self.stay_awake(machine.lease_s / 4)  # At its next own heartbeat, the kubelet corrects the status.
@@ -293,7 +295,7 @@ class Cluster:
                 machine.clock_s = self.wall.read() - self.now
         return self.now
 
-    def _started(self, start: Start, handle: Handle, notify: Callable[[], None]) -> Running:
+    def _start_component(self, start: Start, handle: Handle, notify: Callable[[], None]) -> Running:
         process = start(handle, notify)
         if isinstance(process, ControllerManager | Kubelet):
             self._timers.append((process if isinstance(process, Kubelet) else process.workers).timers)
@@ -310,11 +312,11 @@ class Cluster:
     def _observe(self, change: Write) -> None:
         """Check a write to the store, and record it unless it only concerns a leader lock or a heartbeat."""
         origin = ORIGIN.get() or Origin(USER, "apply")
-        key = key_of(change)
+        key = derive_object_key(change)
         if key.resource in UNRECORDED:
             return
         # An operator is an actor of its own, whichever user agent it sends.
-        actor = origin.controller or actor_of(origin.actor)
+        actor = origin.controller or identify_actor(origin.actor)
         self.rules.check_write(change._replace(actor=actor, request=origin.request), self.now)
         table = self.locks if is_lock(change) else self.objects
         old = table.pop(key, None)
@@ -339,7 +341,7 @@ def _is_unscheduled(value: Object) -> bool:
     return value["kind"] == "Pod" and value["apiVersion"] == "v1" and not value["spec"].get("nodeName")
 
 
-def _record(text: str) -> Object:
+def _parse_election_record(text: str) -> Object:
     """Parse the LeaderElectionRecord in an annotation. A malformed one counts as empty."""
     try:
         record = json.loads(text)

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
-from kubeproof.conformance.operators.harness.environment import LOOPBACK, launch, name_host
+from kubeproof.conformance.operators.harness.environment import LOOPBACK, name_host, prepare_launch
 from kubeproof.conformance.operators.harness.in_process import REFERENCE, InProcess
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.lock_step import LockStep
@@ -28,7 +28,7 @@ from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Re
 from kubeproof.conformance.operators.harness.service import Service
 from kubeproof.conformance.operators.harness.stubs import Stubs
 from kubeproof.conformance.operators.harness.webhooks import OperatorWebhooks
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.impl.node.stand_in import StandIn
@@ -81,14 +81,14 @@ class Deployment:
         if self._network and isinstance(host, Pod):
             self._network.attach(host, name_host(number))
         listener = host.listen(LOOPBACK, 0)
-        endpoint = Endpoint(listener, token, streams, partial(self._arrived, number), self._log.warn)
+        endpoint = Endpoint(listener, token, streams, partial(self._handle_arrival, number), self._log.warn)
         if self._network:
             self._network.name_api_server(host, listener.getsockname()[1])
         try:
             await endpoint.open(site.tls)
-            started = launch(site.operator, number, folder, host, endpoint.url, site.identity, token)
+            started = prepare_launch(site.operator, number, folder, host, endpoint.url, site.identity, token)
             on_line = partial(self._log.note, "log", replica=number)
-            with uninterrupted():
+            with defer_signals():
                 process: ProcessTree | InProcess
                 if started.command[0] == REFERENCE:
                     root_ca = site.identity.certificate.decode()
@@ -102,8 +102,8 @@ class Deployment:
             endpoint.close()
             host.close()
             raise
-        actor = self._test.actor(number, self._log.title)
-        is_restart = number > 1 and actor == self._test.actor(number - 1, self._log.title)
+        actor = self._test.name_replica(number, self._log.title)
+        is_restart = number > 1 and actor == self._test.name_replica(number - 1, self._log.title)
         self._log.note("process", f"{actor} {'restarts' if is_restart else 'starts'}", number)
         self._is_starting = True
         self._lock_step.disturb()
@@ -112,8 +112,8 @@ class Deployment:
     def kill(self, replica: Replica) -> None:
         """End a replica, unless it has ended."""
         if not replica.is_killed:
-            self.processor_s += replica.process.processor_s()
-            with uninterrupted():
+            self.processor_s += replica.process.measure_processor_s()
+            with defer_signals():
                 replica.kill()
                 if self._network:
                     self._network.detach(replica.host)
@@ -136,10 +136,10 @@ class Deployment:
         if leader.is_killed or leader.is_paused:
             return False
         if (code := leader.process.exit_code) is not None:
-            await self._after_exit(leader, code)
+            await self._handle_exit(leader, code)
             return True
         if self._is_starting:
-            self._is_starting = self._is_on_its_way(leader)
+            self._is_starting = self._is_awaiting_milestones(leader)
             if not self._is_starting:
                 self._lock_step.disturb()
         return self._is_starting
@@ -154,9 +154,9 @@ class Deployment:
         self._cluster.on_write = network.follow
         return network
 
-    def _is_on_its_way(self, leader: Replica) -> bool:
+    def _is_awaiting_milestones(self, leader: Replica) -> bool:
         if CONNECTED in leader.milestones:
-            self.webhooks.look()
+            self.webhooks.detect_port()
         missing = (self.startup | {CONNECTED}) - leader.milestones
         if LEADS in missing:
             allowed_s = ELECTION_S
@@ -169,27 +169,27 @@ class Deployment:
             return bool(missing)
         if CONNECTED in missing:
             problem = f"{self._log.title} has read no object of the cluster in $KUBECONFIG within {limit_s:g} s"
-            raise self._log.ended("no-start", problem, leader)
+            raise self._log.make_ending("no-start", problem, leader)
         return False
 
-    async def _after_exit(self, leader: Replica, code: int) -> None:
+    async def _handle_exit(self, leader: Replica, code: int) -> None:
         """End the test because the leader has exited, unless it has only failed to start next to a paused replica."""
         paused = [replica for replica in self._replicas if replica.is_paused and not replica.is_killed]
         if not (paused and self._is_starting):
-            how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
-            self._log.note("process", f"{self._test.actor(leader.number, self._log.title)} {how}", leader)
+            how = f"exited with code {code}" if code >= 0 else f"was killed by {_name_signal(-code)}"
+            self._log.note("process", f"{self._test.name_replica(leader.number, self._log.title)} {how}", leader)
             if self._is_starting and leader.number == 1:
-                raise self._log.ended("no-start", f"{self._log.title} {how} while it started", leader)
-            raise self._log.ended("exit", f"{self._log.title} {how}", leader)
+                raise self._log.make_ending("no-start", f"{self._log.title} {how} while it started", leader)
+            raise self._log.make_ending("exit", f"{self._log.title} {how}", leader)
         # Both want the same port or file, which two pods would not share.
         for replica in (*paused, leader):
             self.kill(replica)
         self._log.note("process", "two replicas cannot run on one machine: only the write of the paused one remains", leader)
         await self.start()
 
-    def _arrived(self, number: int, call: Call) -> None:
-        self._lock_step.arrived(self._replicas[number - 1], call)
+    def _handle_arrival(self, number: int, call: Call) -> None:
+        self._lock_step.handle_arrival(self._replicas[number - 1], call)
 
 
-def _signal_name(number: int) -> str:
+def _name_signal(number: int) -> str:
     return next((known.name for known in signal.Signals if known == number), f"signal {number}")

@@ -20,7 +20,7 @@ from uvicorn.server import ServerState
 
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.http import Receive, Send
-from kubeproof.conformance.serve.https import configuration, url_of
+from kubeproof.conformance.serve.https import configure_uvicorn, format_listener_url
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.protocol import Protocol
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
@@ -102,11 +102,11 @@ class Endpoint:
         self._state = ServerState()
         self._server: asyncio.Server | None = None
         self._unanswered: set[Call] = set()
-        self.url = url_of(self._listener)
+        self.url = format_listener_url(self._listener)
 
     async def open(self, tls: ssl.SSLContext) -> None:
         """Accept connections."""
-        config = configuration(self._serve, interface="asgi3", log_config=None)
+        config = configure_uvicorn(self._serve, interface="asgi3", log_config=None)
         loop = asyncio.get_running_loop()
         self._server = await loop.create_server(lambda: Protocol(config, self._state, {}), sock=self._listener, ssl=tls)
 
@@ -128,7 +128,7 @@ class Endpoint:
             if not call.response.done():
                 call.response.set_exception(ConnectionError())
 
-    async def answer(self, request: Request) -> tuple[int, Response]:
+    async def respond(self, request: Request) -> tuple[int, Response]:
         """Wait for the harness to serve a request."""
         call = Call(request, attributes_of(request, ADMIN), asyncio.get_running_loop().create_future())
         self.calls.append(call)
@@ -139,7 +139,7 @@ class Endpoint:
         finally:
             self._unanswered.discard(call)
 
-    def events(self, number: int, watch: Stream, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
+    def take_events(self, number: int, watch: Stream, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
         """Return the events that were sent since the last call."""
         events = watch.sent
         watch.sent = []

@@ -46,7 +46,9 @@ class Launch(NamedTuple):
     webhook_port: int | None = None
 
 
-def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str, identity: Certificate, token: str) -> Launch:
+def prepare_launch(
+    operator: Operator, replica: int, folder: Path, host: Host, url: str, identity: Certificate, token: str
+) -> Launch:
     """Write a replica's files into a new folder, which is its home, and return how to start it."""
     kubeconfig = folder / ".kube" / "config"
     certificates = folder / CERTIFICATES
@@ -61,31 +63,31 @@ def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str,
     ports: list[int] = []
     with ExitStack() as reserved:  # all stay bound until the last is chosen, so they differ
 
-        def value(found: re.Match[str]) -> str:
+        def fill_placeholder(found: re.Match[str]) -> str:
             # Each `{port}` gets a new port, and `{webhook_port}` gets one at its first use.
             if found[1] not in values or found[1] == "port":
                 ports.append(reserved.enter_context(host.listen(LOOPBACK, 0)).getsockname()[1])
                 values[found[1]] = str(ports[-1])
             return values[found[1]]
 
-        command = [PLACEHOLDER.sub(value, word) for word in operator.command]
-        planned = {name: PLACEHOLDER.sub(value, text) for name, text in operator.environment.items()}
+        command = [PLACEHOLDER.sub(fill_placeholder, word) for word in operator.command]
+        planned = {name: PLACEHOLDER.sub(fill_placeholder, text) for name, text in operator.environment.items()}
     own = {"KUBECONFIG": str(kubeconfig), **_make_home(folder)}
     if isinstance(host, Pod):
         host.mounts[SERVICE_ACCOUNT] = _write_service_account(folder / "serviceaccount", operator.namespace, identity, token)
         port = str(urlsplit(url).port)
         own |= {"KUBERNETES_SERVICE_HOST": LOOPBACK, "KUBERNETES_SERVICE_PORT": port, "KUBERNETES_SERVICE_PORT_HTTPS": port}
     allowed = {name: text for name, text in planned.items() if not IN_CLUSTER.fullmatch(name)}
-    environment = inherit(has_own_network=host.has_own_network) | {"HOSTNAME": name_host(replica)} | allowed | own
+    environment = inherit_environment(has_own_network=host.has_own_network) | {"HOSTNAME": name_host(replica)} | allowed | own
     webhook_port = int(values["webhook_port"]) if "webhook_port" in values else None
     return Launch(_find_program(command), environment, frozenset(ports), webhook_port)
 
 
-def launch_stub(stub: Stub, folder: Path, variables: Mapping[str, str]) -> Launch:
+def prepare_stub_launch(stub: Stub, folder: Path, variables: Mapping[str, str]) -> Launch:
     """Create the home folder of a stub, and return how to start it."""
     folder.mkdir()
     command = [word.replace("{port}", str(stub.port)) for word in stub.command]
-    return Launch(_find_program(command), {**inherit(has_own_network=True), **variables, **_make_home(folder)})
+    return Launch(_find_program(command), {**inherit_environment(has_own_network=True), **variables, **_make_home(folder)})
 
 
 def name_host(replica: int) -> str:
@@ -110,7 +112,7 @@ def _write_service_account(folder: Path, namespace: str, identity: Certificate, 
     return folder
 
 
-def inherit(*, has_own_network: bool) -> dict[str, str]:
+def inherit_environment(*, has_own_network: bool) -> dict[str, str]:
     """Return the caller's variables that are safe to pass on. Toolchains keep their caches despite the new home."""
     caller = dict(os.environ)
     if has_own_network:  # No proxy can be reached from there, and none knows the stubs.

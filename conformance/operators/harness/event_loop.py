@@ -57,7 +57,7 @@ class EventLoop(asyncio.SelectorEventLoop):
         skipping = self._counting.skipping
         return super().time() + (skipping.skipped_s if skipping else 0)
 
-    async def blocked(self) -> int:
+    async def wait_until_blocked(self) -> int:
         """Wait until all that has arrived is processed and all output is sent, but not for long.
 
         Returns how often a file was ready so far. Two equal results mean that nothing has arrived in between, nor is waiting.

@@ -25,7 +25,7 @@ from kubeproof.conformance.operators.harness.inputs import (
 )
 from kubeproof.conformance.operators.harness.record import USER, Record, RecordedWrite
 from kubeproof.conformance.operators.harness.replacement import CRON_JOBS
-from kubeproof.conformance.systems.kubernetes.objects.sentences import named
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 
 AT_STEPS: tuple[FaultKind, ...] = ("hold", "expire", "down")
 SCHEDULED = ("jobs.batch", "cronjobs.batch/status")
@@ -57,7 +57,7 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     if point := fault.point:
         verb = point.verb.removesuffix("collection")
         when = f"in step {point.step}" if point.step else "during start-up"
-        rest = f"{_target(point, kinds, 'request' if fault.kind in AT_REQUESTS else 'write')} {when}"
+        rest = f"{_describe_target(point, kinds, 'request' if fault.kind in AT_REQUESTS else 'write')} {when}"
         write = f"{verb} {rest}"
         writes = f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
     steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
@@ -81,7 +81,7 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     return sentence
 
 
-def _target(point: Point, kinds: Mapping[str, str], noun: str) -> str:
+def _describe_target(point: Point, kinds: Mapping[str, str], noun: str) -> str:
     resource, _, subresource = point.resource.partition("/")
     kind = kinds.get(resource, resource)
     part = f"the {subresource} of " if subresource else ""
@@ -89,15 +89,15 @@ def _target(point: Point, kinds: Mapping[str, str], noun: str) -> str:
         return f"{part}any {kind} ({noun} {point.number})"
     namespace, _, name = point.name.rpartition("/")
     ordinal = f" ({noun} {point.number})" if point.number > 1 else ""
-    return f"{part}{named(kind, name, namespace)}{ordinal}"
+    return f"{part}{format_object_name(kind, name, namespace)}{ordinal}"
 
 
-def single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:
+def list_single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:
     """Return the faults that apply to all of these fault-free runs, the simplest kinds first."""
     points = [*filter(None, find_common([_list_points(record) for record in records]))]
-    at_steps = [[*_at_steps(operator, record)] for record in records]
+    at_steps = [[*_generate_step_faults(operator, record)] for record in records]
     common = [fault for fault in at_steps[0] if all(fault in other for other in at_steps[1:])]
-    return [*_at_writes(operator, points, records[0]), *common]
+    return [*_generate_write_faults(operator, points, records[0]), *common]
 
 
 def find_common(runs: Sequence[Sequence[Point]]) -> Iterator[Point | None]:
@@ -107,7 +107,7 @@ def find_common(runs: Sequence[Sequence[Point]]) -> Iterator[Point | None]:
         yield next((name for name in names if all(name in other for other in others)), None)
 
 
-def second_faults(operator: Operator, record: Record) -> list[Fault]:
+def list_second_faults(operator: Operator, record: Record) -> list[Fault]:
     """Return the faults that can follow the one of a test, including those at the writes of the operator's recovery."""
     (first,) = record.test.faults
     (position,) = record.reached
@@ -116,12 +116,12 @@ def second_faults(operator: Operator, record: Record) -> list[Fault]:
     points = [write.point for write in record.writes[position:] if write.point]
     last = first.step + first.span - 1
     later = []
-    for fault in _at_steps(operator, record):
+    for fault in _generate_step_faults(operator, record):
         # A stale restart happens after its step, so it can follow another kind of fault in the same step.
         is_at_end = fault.kind == "stale-restart" and first.kind != "stale-restart"
         if fault.step > last or (fault.step == last and is_at_end):
             later.append(fault)
-    return [*_at_writes(operator, points, record), *later]
+    return [*_generate_write_faults(operator, points, record), *later]
 
 
 def is_scheduled(point: Point) -> bool:
@@ -129,7 +129,7 @@ def is_scheduled(point: Point) -> bool:
     return point.resource in SCHEDULED
 
 
-def stale_position(writes: Sequence[RecordedWrite], fault: Fault) -> int | None:
+def find_stale_position(writes: Sequence[RecordedWrite], fault: Fault) -> int | None:
     """Return the index of the first write that the API server of a stale restart lacks, or None if there are too few."""
     own = [index for index, write in enumerate(writes) if write.key.resource == fault.resource]
     essential = [index for index in own if _is_essential(writes[index])]
@@ -153,7 +153,7 @@ def _name_points(points: Iterable[Point]) -> Iterator[tuple[Point, Point]]:
         yield point, unnamed._replace(number=counts[unnamed])
 
 
-def _at_writes(operator: Operator, points: Sequence[Point], record: Record) -> Iterator[Fault]:
+def _generate_write_faults(operator: Operator, points: Sequence[Point], record: Record) -> Iterator[Fault]:
     positions = [position for position, write in enumerate(record.writes) if write.point]
     pairs = zip(positions, _name_points(_list_points(record)), strict=True)
     position_of = {point: position for position, pair in pairs for point in pair}
@@ -182,7 +182,7 @@ def _can_differ(kind: FaultKind, position: int, operator: Operator, record: Reco
     return True
 
 
-def _freezes(operator: Operator, record: Record) -> Iterator[Fault]:
+def _generate_freezes(operator: Operator, record: Record) -> Iterator[Fault]:
     """Yield the freezes of the leader for each step: without lag, and with lag on each watch that has events in it."""
     if not record.elects_leader or record.fixed_ports:
         return
@@ -200,7 +200,7 @@ def _freezes(operator: Operator, record: Record) -> Iterator[Fault]:
             yield from (Fault("freeze", step, resource=resource, rest=rest) for resource in lagging)
 
 
-def _at_steps(operator: Operator, record: Record) -> Iterator[Fault]:
+def _generate_step_faults(operator: Operator, record: Record) -> Iterator[Fault]:
     steps = len(operator.steps)
     watched = sorted((step, resource) for step, resource in record.observed if step > 0)
     for kind in AT_STEPS:
@@ -215,11 +215,11 @@ def _at_steps(operator: Operator, record: Record) -> Iterator[Fault]:
                 if step + span - 1 <= steps:
                     yield Fault(kind, step, resource=resource, span=span)
     for resource, since in sorted(record.stale_lists.items()):
-        yield from (fault for fault in _stale_restarts(steps, record.writes, resource) if fault.step >= since)
-    yield from _freezes(operator, record)
+        yield from (fault for fault in _generate_stale_restarts(steps, record.writes, resource) if fault.step >= since)
+    yield from _generate_freezes(operator, record)
 
 
-def _stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) -> Iterator[Fault]:
+def _generate_stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) -> Iterator[Fault]:
     """Yield the restarts on an API server that is behind in one resource, without duplicates.
 
     After each step, the server may be back at that step's start. For a resource that the user writes, it may also be at any
@@ -235,9 +235,9 @@ def _stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) 
     found: dict[tuple[int, int | None], Fault] = {}
     for step, changes, with_status in wanted:
         fault = Fault("stale-restart", step, resource=resource, changes=changes, with_status=with_status)
-        position = stale_position(own, fault)
+        position = find_stale_position(own, fault)
         plain = fault._replace(with_status=False)
-        found.setdefault((step, position), plain if stale_position(own, plain) == position else fault)
+        found.setdefault((step, position), plain if find_stale_position(own, plain) == position else fault)
     yield from found.values()
 
 

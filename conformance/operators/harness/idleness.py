@@ -11,7 +11,7 @@ import asyncio
 import time
 from collections.abc import Hashable, Sequence
 
-from kubeproof.conformance.operators.harness.activity import probe
+from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.replica import Replica
 
@@ -29,21 +29,23 @@ class NeverIdle(Exception):
     """The operator computes without end."""
 
 
-async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
+async def wait_until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
     """Return at a moment when all threads of the replicas sleep, and nothing is in transit. Raises NeverIdle."""
     started = loop.time()
     used_at_first = None
     while True:
-        events = await loop.blocked()
-        progress = _progress(replicas)
-        if probe().are_asleep(_pids(replicas)) and not _find_new_children(replicas):
-            if interval_s := probe().interval_s():
+        events = await loop.wait_until_blocked()
+        progress = _read_progress(replicas)
+        if get_probe().are_asleep(_list_pids(replicas)) and not _find_new_children(replicas):
+            if interval_s := get_probe().choose_interval_s():
                 await asyncio.sleep(interval_s)
-            if _progress(replicas) == progress and await loop.blocked() == events:
+            if _read_progress(replicas) == progress and await loop.wait_until_blocked() == events:
                 return
         waited_s = loop.time() - started
         if waited_s > CONCURRENT_S:
-            used = time.process_time() + sum(replica.process.processor_s() for replica in replicas)  # ours grows with its output
+            used = time.process_time() + sum(
+                replica.process.measure_processor_s() for replica in replicas
+            )  # ours grows with its output
             if used_at_first is None:
                 used_at_first = used
             if used - used_at_first > CONCURRENT_S and any(replica.endpoint.calls for replica in replicas):
@@ -59,9 +61,9 @@ def _find_new_children(replicas: Sequence[Replica]) -> bool:
     return any(found)
 
 
-def _pids(replicas: Sequence[Replica]) -> list[int]:
+def _list_pids(replicas: Sequence[Replica]) -> list[int]:
     return [pid for replica in replicas for process in replica.processes for pid in sorted(process.pids)]
 
 
-def _progress(replicas: Sequence[Replica]) -> Hashable:
-    return probe().progress(_pids(replicas))
+def _read_progress(replicas: Sequence[Replica]) -> Hashable:
+    return get_probe().read_progress(_list_pids(replicas))

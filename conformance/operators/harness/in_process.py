@@ -62,15 +62,15 @@ class InProcess:
         """Return whether it has new processes, which it never has."""
         return False
 
-    def listeners(self) -> set[tuple[str, int]]:
+    def find_listeners(self) -> set[tuple[str, int]]:
         """Return its ports, of which it has none."""
         return set()
 
-    def processor_s(self) -> float:
+    def measure_processor_s(self) -> float:
         """Return no time, since that of the harness includes it."""
         return 0.0
 
-    def last_output(self) -> str:
+    def read_last_output(self) -> str:
         """Return its output, of which it has none."""
         return ""
 
@@ -135,7 +135,7 @@ class InProcess:
         if request.method in ("POST", "PUT", "PATCH") and attributes_of(request, ADMIN).resource == "events":
             return Response(201, {})  # No fault happens at an Event and no record has one, but they are a third of all writes.
         await self._is_running.wait()
-        _, response = await self._endpoint.answer(request)
+        _, response = await self._endpoint.respond(request)
         await self._is_running.wait()
         return response
 
@@ -190,7 +190,7 @@ class _Watch:
         """Return the events since the last call."""
         if self._stream is None:
             return []
-        events = self.listed + self._endpoint.events(0, self._stream)
+        events = self.listed + self._endpoint.take_events(0, self._stream)
         self.listed = []
         self.has_ended = self._stream.has_ended
         return events

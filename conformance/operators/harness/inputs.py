@@ -176,6 +176,6 @@ class OperatorTest(NamedTuple):
     timer_s: float = 0.0
     """The longest time for which the operator delays its reaction to an event, as the Job controller does to batch them."""
 
-    def actor(self, replica: int, title: str) -> str:
+    def name_replica(self, replica: int, title: str) -> str:
         """Return a replica's name in messages. It needs a number only in tests with a pause, where two run concurrently."""
         return f"replica {replica}" if any(fault.kind in PAUSES for fault in self.faults) else title

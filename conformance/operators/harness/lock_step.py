@@ -16,7 +16,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Stream
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
-from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, until_idle
+from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, wait_until_idle
 from kubeproof.conformance.operators.harness.log import Log
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.requests import Requests
@@ -82,11 +82,11 @@ class LockStep:
         """Whether held watches must resume."""
         return self.staleness > STALE_MAX
 
-    def arrived(self, replica: Replica, call: Call) -> None:
+    def handle_arrival(self, replica: Replica, call: Call) -> None:
         """Note a new request. A background request is served immediately, outside of the lock step."""
         if self._service.is_background(call) and not replica.is_paused:
             replica.endpoint.calls.remove(call)
-            outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
+            outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
             if isinstance(outcome.result, asyncio.Task):
                 outcome.result.add_done_callback(lambda task: None if task.cancelled() else call.respond(task.result()))
             else:
@@ -97,7 +97,7 @@ class LockStep:
     def disturb(self) -> None:
         """Note that a replica was started, resumed or sent something."""
         self._is_idle = False
-        self.silence.changed()
+        self.silence.note_change()
 
     # ---- turns
 
@@ -125,7 +125,7 @@ class LockStep:
         return is_behind or self.expects_stale_restart
 
     def _note_observed(self) -> None:
-        for replica in self._running():
+        for replica in self._list_running():
             if not (replica.held or replica.stale):
                 replica.observed = len(self._cluster.writes)
 
@@ -152,31 +152,31 @@ class LockStep:
             await self._arrival
             timer.cancel()
             self._is_idle = False
-            self.silence.slept(min(piece_s, self._loop.time() - started))
+            self.silence.note_sleep(min(piece_s, self._loop.time() - started))
             if (seconds := seconds - piece_s) <= 0:
                 return
-            await self.idle()
-            if any(replica.endpoint.calls for replica in self._running()):
+            await self.wait_for_idleness()
+            if any(replica.endpoint.calls for replica in self._list_running()):
                 return
 
     def _wake(self) -> None:
         if self._arrival and not self._arrival.done():
             self._arrival.set_result(None)
 
-    async def idle(self) -> None:
+    async def wait_for_idleness(self) -> None:
         """Wait until the replicas are idle."""
         if not self._is_idle:
             try:
-                await until_idle(self._loop, self._running())
+                await wait_until_idle(self._loop, self._list_running())
             except NeverIdle:
                 problem = f"{self._log.title} has computed for {BUSY_S} s without a request"
-                raise self._log.ended("no-convergence", problem, self.leader) from None
+                raise self._log.make_ending("no-convergence", problem, self.leader) from None
             self._is_idle = True
         for replica in self.replicas:
             if replica.endpoint.error:
                 raise replica.endpoint.error
 
-    async def result(self, result: Response | asyncio.Task[Response] | None) -> Response:
+    async def await_response(self, result: Response | asyncio.Task[Response] | None) -> Response:
         """Return the response to a request. If it waits for a webhook, that webhook's own requests are served meanwhile."""
         while isinstance(result, asyncio.Task) and not result.done():
             if not await self._serve_waiting():
@@ -188,19 +188,19 @@ class LockStep:
         await asyncio.sleep(WEBHOOK_POLL_S)
         self._is_idle = False
 
-    def _running(self) -> list[Replica]:
+    def _list_running(self) -> list[Replica]:
         return [replica for replica in self.replicas if not (replica.is_paused or replica.is_killed)]
 
     # ---- events
 
     def deliver(self) -> bool:
         """Check the new writes, and send the events of the watches that are not held. Return whether there were any."""
-        if self._log.judge_writes():
-            self.silence.changed()
+        if self._log.check_new_writes():
+            self.silence.note_change()
         has_sent = False
-        for replica in self._running():
-            for stream in self._streams(replica):
-                if replica.holds(stream):
+        for replica in self._list_running():
+            for stream in self._refresh_streams(replica):
+                if replica.is_held(stream):
                     continue
                 while stream.backlog:
                     self._send(replica, stream)
@@ -214,10 +214,10 @@ class LockStep:
         """Resume held watches. Their events come one by one, the oldest first, or in a batch that races with the workers."""
         single_events_max = 0 if is_batch else RELEASED_MAX
         for _ in range(single_events_max):
-            waiting = [stream for stream in self._streams(replica) if stream.backlog and replica.holds(stream)]
+            waiting = [stream for stream in self._refresh_streams(replica) if stream.backlog and replica.is_held(stream)]
             if not waiting or replica.is_paused:
                 break
-            self._send(replica, min(waiting, key=_next_version))
+            self._send(replica, min(waiting, key=_get_next_version))
             self.staleness = 0
             await self.drain()
             if self.silence.timer_s:
@@ -230,8 +230,8 @@ class LockStep:
 
     def list_held(self, replica: Replica) -> list[Stream]:
         """Return the watch of each event that waits for a replica, the oldest first. Those about Leases are omitted."""
-        streams = [stream for stream in self._streams(replica) if stream.resource not in (LEASES, *UNRECORDED)]
-        events = [(_version_of(event), stream) for stream in streams for event in stream.backlog]
+        streams = [stream for stream in self._refresh_streams(replica) if stream.resource not in (LEASES, *UNRECORDED)]
+        events = [(_parse_version(event), stream) for stream in streams for event in stream.backlog]
         return [stream for _, stream in sorted(events, key=lambda pair: (pair[0], pair[1].resource))]
 
     def send_held(self, replica: Replica, stream: Stream) -> None:
@@ -241,18 +241,18 @@ class LockStep:
 
     def deliver_heartbeats(self) -> None:
         """Send the events about Leases. Like the requests about them, they do not wait for a turn."""
-        for replica in self._running():
-            for stream in self._streams(replica):
-                while stream.backlog and stream.resource == LEASES and not replica.holds(stream):
+        for replica in self._list_running():
+            for stream in self._refresh_streams(replica):
+                while stream.backlog and stream.resource == LEASES and not replica.is_held(stream):
                     self._send(replica, stream)
 
-    def _streams(self, replica: Replica) -> list[Stream]:
+    def _refresh_streams(self, replica: Replica) -> list[Stream]:
         """Move new events into the backlogs of a replica's open watches, and return those watches."""
         streams = replica.endpoint.streams = [stream for stream in replica.endpoint.streams if not stream.has_ended]
         for stream in streams:
             if stream.has_changes:
                 stream.has_changes = False
-                stream.backlog += self._cluster.handler.events(stream.number, stream.watch)
+                stream.backlog += self._cluster.handler.take_events(stream.number, stream.watch)
         return streams
 
     def _send(self, replica: Replica, stream: Stream) -> None:
@@ -268,8 +268,8 @@ class LockStep:
 
     async def _serve_waiting(self) -> int:
         """Serve the requests that wait once the replicas are idle, in an order that does not depend on their threads."""
-        await self.idle()
-        waiting = [(replica, call) for replica in self._running() for call in replica.endpoint.calls]
+        await self.wait_for_idleness()
+        waiting = [(replica, call) for replica in self._list_running() for call in replica.endpoint.calls]
         for replica, call in sorted(waiting, key=lambda pair: (pair[0].number, pair[1].request.path, pair[1].request.method)):
             if call in replica.endpoint.calls and not replica.is_paused:
                 replica.endpoint.calls.remove(call)
@@ -285,11 +285,11 @@ class LockStep:
             await self._inject(replica, call, index)
             if call.response.done():
                 return
-        outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
-        outcome.result = response = await self.result(outcome.result)
-        self.silence.requested(request.method, request.path, response.code)
+        outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
+        outcome.result = response = await self.await_response(outcome.result)
+        self.silence.note_request(request.method, request.path, response.code)
         if replica.held:
-            self.staleness += _staleness(outcome)
+            self.staleness += _weigh_stale_request(outcome)
         if outcome.point:
             self._log.silences_s.append(silent_s)
         self._require_no_hot_loop(call, outcome)
@@ -298,7 +298,7 @@ class LockStep:
         if call.response.done() or replica.is_paused:
             return
         if outcome.has_written and self.deliver():
-            await self.idle()
+            await self.wait_for_idleness()
         self._respond(replica, call, outcome)
 
     def _respond(self, replica: Replica, call: Call, outcome: Outcome) -> None:
@@ -306,18 +306,20 @@ class LockStep:
         assert isinstance(response, Response)
         is_usual = response.code < 400 or (response.code, call.request.method) == (404, "GET") or response.code == 501
         if not (is_usual or replica.is_killed):
-            self._log.note("error", f"{_title(call)}: {response.code} {message_of(response)}", replica)
+            self._log.note("error", f"{_describe_call(call)}: {response.code} {message_of(response)}", replica)
         self._service.respond(replica, call, outcome.number, response)
         self._is_idle = False
 
     def _require_no_hot_loop(self, call: Call, outcome: Outcome) -> None:
-        writes = self._log.operator_writes() if outcome.has_written else 0
+        writes = self._log.count_operator_writes() if outcome.has_written else 0
         if self.silence.burst > BURST_MAX or writes > WRITES_MAX:
             count = f"{WRITES_MAX} writes" if writes > WRITES_MAX else f"{BURST_MAX} requests without a pause"
-            raise self._log.ended("no-convergence", f"{self._log.title} has made {count}, the last: {_title(call)}", self.leader)
+            raise self._log.make_ending(
+                "no-convergence", f"{self._log.title} has made {count}, the last: {_describe_call(call)}", self.leader
+            )
 
 
-def _staleness(outcome: Outcome) -> float:
+def _weigh_stale_request(outcome: Outcome) -> float:
     """Return how much a request that is made with held watches counts towards STALE_MAX."""
     point = outcome.point
     is_undone = point and point.verb == "create" and point.number > 1 and not point.name.endswith("*")
@@ -326,16 +328,16 @@ def _staleness(outcome: Outcome) -> float:
     return 1 if outcome.has_written else 0.1
 
 
-def _title(call: Call) -> str:
+def _describe_call(call: Call) -> str:
     attributes = call.attributes
     resource = "/".join(filter(None, (call.resource, attributes.subresource))) or call.request.path
     return " ".join(filter(None, (attributes.verb, resource, "/".join(filter(None, (attributes.namespace, attributes.name))))))
 
 
-def _next_version(stream: Stream) -> tuple[int, str]:
-    return _version_of(stream.backlog[0]), stream.resource
+def _get_next_version(stream: Stream) -> tuple[int, str]:
+    return _parse_version(stream.backlog[0]), stream.resource
 
 
-def _version_of(event: Event) -> int:
+def _parse_version(event: Event) -> int:
     version = str(event.object.get("metadata", {}).get("resourceVersion", ""))
     return int(version) if version.isdecimal() else 0

@@ -11,7 +11,7 @@ from collections import Counter, deque
 from typing import Literal
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Entry, Judge, Reason
+from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Entry, OnlineChecker, Reason
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.server import only_updates_times
 
@@ -30,7 +30,7 @@ class Ended(Exception):
 class Log:
     """What a test has observed in addition to the writes, which the cluster records."""
 
-    def __init__(self, cluster: Cluster, judge: Judge | None, title: str) -> None:
+    def __init__(self, cluster: Cluster, judge: OnlineChecker | None, title: str) -> None:
         self.title = title
         """The name of the tested command in messages."""
         self.rests: dict[tuple[int, int], None] = {}
@@ -75,11 +75,11 @@ class Log:
         """Note something that the cluster has omitted."""
         self.warnings[text.removeprefix("warning: ")] = None
 
-    def operator_writes(self) -> int:
+    def count_operator_writes(self) -> int:
         """Return the number of the operator's writes in this step that have been checked."""
         return self._writes[self._cluster.step]
 
-    def judge_writes(self) -> bool:
+    def check_new_writes(self) -> bool:
         """Check the invariants after each new write. Returns whether one has changed more than timestamps. Raises Ended."""
         has_changed = False
         for write in self._cluster.writes[self.judged :]:
@@ -96,9 +96,9 @@ class Log:
                 raise Ended(Ending("invariant", write.step, message, names))
         return has_changed
 
-    def ended(self, reason: Reason, problem: str, replica: Replica | None = None) -> Ended:
+    def make_ending(self, reason: Reason, problem: str, replica: Replica | None = None) -> Ended:
         """Return the exception that ends the test, with the last output of a replica."""
         if replica:
-            output = replica.process.last_output()
+            output = replica.process.read_last_output()
             problem += f"; its last output: {output}" if output else "; it has printed nothing"
         return Ended(Ending(reason, self._cluster.step, problem))

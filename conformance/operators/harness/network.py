@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 
 from kubeproof.conformance.operators.harness import names
-from kubeproof.conformance.operators.harness.environment import LOOPBACK, inherit
+from kubeproof.conformance.operators.harness.environment import LOOPBACK, inherit_environment
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.pod import Host, Pod, connect
 from kubeproof.conformance.operators.harness.record import Key
@@ -96,7 +96,7 @@ class Network:
 
     def __init__(self, operator: Operator, stubs: Stubs, objects: Mapping[Key, Object], folder: Path) -> None:
         given = operator.surroundings.stubs if operator.surroundings else ()
-        variables = inherit(has_own_network=True) | dict(operator.environment)
+        variables = inherit_environment(has_own_network=True) | dict(operator.environment)
         self.stubs = stubs
         self.failure: InvalidInput | None = None
         """Why the test cannot continue."""

@@ -28,7 +28,7 @@ class Frozen:
     rests: set[int] = field(default_factory=set)
 
 
-async def overlap(lock_step: LockStep, replica: Replica, lagging: str, timer_s: float) -> None:
+async def run_former_leader(lock_step: LockStep, replica: Replica, lagging: str, timer_s: float) -> None:
     """Resume a former leader, and deliver what it has missed, the events of the resource `lagging` last.
 
     Each watch is a connection of its own, so one may be slower than all others. Events come singly, and the replica has the

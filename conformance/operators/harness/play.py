@@ -1,6 +1,6 @@
 """Executes one operator test: starts the operator, takes the plan's steps, injects the faults, and waits for convergence.
 
-runner.py creates a `Play` for each test, and takes its `Record` afterwards. lock_step.py moves the individual requests and
+runner.py creates a `Execution` for each test, and takes its `Record` afterwards. lock_step.py moves the individual requests and
 events; this module decides what happens next, and implements each kind of fault.
 
 After a step, the cluster runs until it is at *rest*: the operator is silent, and the built-in components have no work. The
@@ -17,23 +17,30 @@ from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.deployment import Deployment, Site
 from kubeproof.conformance.operators.harness.endpoint import Call
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
-from kubeproof.conformance.operators.harness.faults import describe, is_scheduled, stale_position
+from kubeproof.conformance.operators.harness.faults import describe, find_stale_position, is_scheduled
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
 from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.log import Ended, Log
-from kubeproof.conformance.operators.harness.overlap import Frozen, overlap
+from kubeproof.conformance.operators.harness.overlap import Frozen, run_former_leader
 from kubeproof.conformance.operators.harness.points import Points
-from kubeproof.conformance.operators.harness.record import OTHER_PARTY, USER, Ending, Judge, Record, State
+from kubeproof.conformance.operators.harness.record import OTHER_PARTY, USER, Ending, OnlineChecker, Record, State
 from kubeproof.conformance.operators.harness.replacement import CRON_JOBS, NODE_LIFECYCLE
 from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.operators.harness.requests import Requests
 from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
-from kubeproof.conformance.operators.harness.steps import NotPossible, is_taken, list_requests, rejection, title, touch
+from kubeproof.conformance.operators.harness.steps import (
+    NotPossible,
+    describe_step,
+    explain_rejection,
+    is_taken,
+    list_requests,
+    touch,
+)
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 
-LOOK_S = 0.5
+EXIT_POLL_S = 0.5
 """How often a waiting test checks whether the operator has exited."""
 START_PATIENCE_S = 1.0
 """The patience before the first step, for an operator that watches something."""
@@ -61,11 +68,11 @@ class LateWrite(NamedTuple):
     call: Call
 
 
-class Play:
+class Execution:
     """One test, on a cluster in its initial state. `token` is that of the operator's service account."""
 
     def __init__(
-        self, loop: EventLoop, site: Site, cluster: Cluster, token: str, test: OperatorTest, judge: Judge | None
+        self, loop: EventLoop, site: Site, cluster: Cluster, token: str, test: OperatorTest, judge: OnlineChecker | None
     ) -> None:
         self._loop = loop
         self._steps = site.operator.steps
@@ -98,7 +105,7 @@ class Play:
         replicas = self._lock_step.replicas
         try:
             try:
-                await self._play()
+                await self._run_steps()
             except Ended as end:
                 self._ending = end.ending
             if not self._test.faults:
@@ -107,12 +114,12 @@ class Play:
             if self._heartbeat:
                 self._heartbeat.cancel()
             self._deployment.close()
-            await self._loop.blocked()
+            await self._loop.wait_until_blocked()
             for replica in replicas:
                 replica.endpoint.abandon()
-            await self._loop.blocked()
+            await self._loop.wait_until_blocked()
 
-    def record(self) -> Record:
+    def build_record(self) -> Record:
         """Return all that the test has observed."""
         writes = self._cluster.writes
         return Record(
@@ -129,7 +136,7 @@ class Play:
             stale_lists=self._service.stale_lists,
             elects_leader=LEADS in self._deployment.startup,
             listeners=tuple(sorted(self._listeners)),
-            fixed_ports=self._lock_step.replicas[0].fixed_ports(self._listeners),
+            fixed_ports=self._lock_step.replicas[0].select_fixed_ports(self._listeners),
             webhook_calls=self._deployment.webhooks.calls,
             warnings=tuple(self._log.warnings),
             longest_silence_s=max(self._log.silences_s, default=0.0),
@@ -146,17 +153,17 @@ class Play:
 
     # ---- steps
 
-    async def _play(self) -> None:
+    async def _run_steps(self) -> None:
         if NODE_LIFECYCLE in self._cluster.replacement.names:
             self._send_heartbeats()
         await self._start()
-        self._deployment.webhooks.look()
+        self._deployment.webhooks.detect_port()
         self._deployment.startup |= self._lock_step.leader.milestones
         while self._cluster.step < len(self._steps):
-            self._begin_step()
-            if (index := self._fault_of_step("freeze")) is not None:
+            self._start_next_step()
+            if (index := self._find_due_fault("freeze")) is not None:
                 await self._freeze(index)
-            index = self._fault_of_step("hold", "expire", "down")
+            index = self._find_due_fault("hold", "expire", "down")
             if index is None:
                 await self._take_or_end()
             else:
@@ -182,14 +189,14 @@ class Play:
         self._lock_step.deliver_heartbeats()
         self._heartbeat = self._loop.call_later(HEARTBEAT_S, self._send_heartbeats)
 
-    def _begin_step(self) -> None:
-        self._cluster.begin_step(self._cluster.step + 1)
+    def _start_next_step(self) -> None:
+        self._cluster.start_step(self._cluster.step + 1)
         self._lock_step.silence.in_step_s = 0
 
-    async def _take(self) -> str:
+    async def _take_step(self) -> str:
         """Take the present step. Returns why it was rejected, or ""."""
         step = self._steps[self._cluster.step - 1]
-        self._log.note("step", title(step))
+        self._log.note("step", describe_step(step))
         try:
             requests = list_requests(step, self._cluster)
         except NotPossible as problem:
@@ -199,14 +206,14 @@ class Play:
         for request in requests:
             response = await self._send(request, Origin(USER, step.verb))
             if response.code >= 300:
-                self._log.note("error", f"{title(step)}: {response.code} {rejection(response)}")
-                return "" if is_taken(step, response) else rejection(response)
+                self._log.note("error", f"{describe_step(step)}: {response.code} {explain_rejection(response)}")
+                return "" if is_taken(step, response) else explain_rejection(response)
         if requests and self._cluster.revision == revision:
             self._without_effect.append(self._cluster.step)
         return ""
 
     async def _send(self, request: Request, origin: Origin) -> Response:
-        response = await self._lock_step.result(self._cluster.begin(request, origin)[1])
+        response = await self._lock_step.await_response(self._cluster.start_request(request, origin)[1])
         self._lock_step.disturb()
         return response
 
@@ -216,13 +223,15 @@ class Play:
         If a fault has hit the step, such as a crash of the webhook, the user repeats it once the operator has recovered.
         """
         reached = [*self._points.reached]
-        problem = await self._take()
+        problem = await self._take_step()
         if problem and reached != self._points.reached:
-            await self._rest()
-            problem = await self._take()
+            await self._run_until_rest()
+            problem = await self._take_step()
         if problem:
             step = self._cluster.step
-            raise self._log.ended("step-rejected", f"step {step} ({title(self._steps[step - 1])}) was rejected: {problem}")
+            raise self._log.make_ending(
+                "step-rejected", f"step {step} ({describe_step(self._steps[step - 1])}) was rejected: {problem}"
+            )
 
     async def _conclude(self) -> None:
         """Wait for the end of a step, with all that follows it, and record the state."""
@@ -233,22 +242,22 @@ class Play:
             await self._converge()
         # A paused leader's write arrives one step later, or at the end of the last step.
         while late := next((write for write in self._late if write.step < step or step == len(self._steps)), None):
-            await self._arrive(late)
+            await self._deliver_late_write(late)
             await self._converge()
-        while (index := self._fault_of_step("stale-restart")) is not None:
+        while (index := self._find_due_fault("stale-restart")) is not None:
             if not await self._restart_stale(index):
                 break
             await self._converge()
         while step == len(self._steps) and self._late:
-            await self._arrive(self._late[0])
+            await self._deliver_late_write(self._late[0])
             await self._converge()
         if step:
             self._cluster.rules.check_converged(self._cluster.now)
-        self._states.append(self._cluster.state())
+        self._states.append(self._cluster.collect_state())
 
     # ---- rest
 
-    async def _rest(self) -> None:
+    async def _run_until_rest(self) -> None:
         """Run until the operator is silent and the components are done, whatever the state is.
 
         Whenever both are idle, the first of these that applies happens: start a missing leader, wait for its start, wait for
@@ -260,7 +269,7 @@ class Play:
         while True:
             await lock_step.work(turns)
             turns = None
-            missing_s = max(silence.missing_s, self._cluster.rest_of_rollout_second())
+            missing_s = max(silence.missing_s, self._cluster.compute_rollout_wait_s())
             if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_leaderless:
                 lock_step.staleness = 0
                 await self._deployment.start()
@@ -302,11 +311,11 @@ class Play:
         last_checked = None
         is_expected = None
         while True:
-            await self._rest()
+            await self._run_until_rest()
             step = self._cluster.step
             if self._judge and last_checked != (step, len(self._cluster.writes)):
                 last_checked = step, len(self._cluster.writes)
-                is_expected = self._judge.expects(step, self._cluster.state())
+                is_expected = self._judge.expects(step, self._cluster.collect_state())
             watches = self._lock_step.leader.milestones - {CONNECTED, LEADS, SERVES_WEBHOOKS}
             patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
             if self._cluster.has_unnoticed_loss():
@@ -316,9 +325,9 @@ class Play:
             if self._lock_step.silence.unchanged_s >= patience_s:
                 if is_expected is not False:
                     return
-                self._states.append(self._cluster.state())
-                raise self._log.ended("unexpected-state", f"the state after step {step} is not the expected one")
-            await self._sleep(min(LOOK_S, patience_s - self._lock_step.silence.unchanged_s))
+                self._states.append(self._cluster.collect_state())
+                raise self._log.make_ending("unexpected-state", f"the state after step {step} is not the expected one")
+            await self._sleep(min(EXIT_POLL_S, patience_s - self._lock_step.silence.unchanged_s))
 
     async def _sleep(self, seconds: float) -> None:
         """Wait for the operator, but end the test if objects have kept changing for too long."""
@@ -328,19 +337,19 @@ class Play:
         if silence.in_step_s > limit_s and silence.unchanged_s < self._test.patience_s / 2 and self._cluster.writes:
             last = self._cluster.writes[-1]
             problem = f"objects still change after {limit_s:g} s, the last: {last.verb} {last.key} by {last.actor}"
-            raise self._log.ended("no-convergence", problem, self._lock_step.leader)
+            raise self._log.make_ending("no-convergence", problem, self._lock_step.leader)
         await self._lock_step.sleep(seconds)
 
     # ---- faults
 
-    def _fault_of_step(self, *kinds: str) -> int | None:
+    def _find_due_fault(self, *kinds: str) -> int | None:
         """Return the index of a fault of one of these kinds that is due in the present step, if any."""
         for index, fault in enumerate(self._test.faults):
             if fault.kind in kinds and fault.step == self._cluster.step and self._points.reached[index] is None:
                 return index
         return None
 
-    def _reach(self, index: int) -> Fault:
+    def _mark_reached(self, index: int) -> Fault:
         fault = self._test.faults[index]
         self._points.reached[index] = len(self._cluster.writes)
         self._log.note("fault", describe(fault, self._points.kinds, self._log.title), self._lock_step.leader)
@@ -349,7 +358,7 @@ class Play:
 
     async def _inject(self, replica: Replica, call: Call, index: int) -> None:
         """Inject a fault at a request. If that is a write, it has already been applied or withheld, as the fault requires."""
-        fault = self._reach(index)
+        fault = self._mark_reached(index)
         kind = fault.kind
         if kind in ("next-step", "touch"):
             if kind == "next-step":
@@ -357,7 +366,7 @@ class Play:
             else:
                 await self._touch(call)
             self._lock_step.deliver()
-            await self._lock_step.idle()
+            await self._lock_step.wait_for_idleness()
         elif kind == "lag":
             replica.held.add(ALL)
             self._lagging.append((replica, fault))
@@ -373,13 +382,13 @@ class Play:
         elif error := ERRORS.get(kind):
             # The response comes before the event: a client that has the event first would not need to guess.
             call.respond(Response(error.code, error.status()))
-            self._lock_step.silence.failed()
-            await self._lock_step.idle()
+            self._lock_step.silence.note_injected_error()
+            await self._lock_step.wait_for_idleness()
             if kind == "lose-response":
                 self._cluster.rules.note_unacknowledged(only_last=True)
                 # controller-runtime retries after 5 ms. Without this wait, the load would decide whether the event is earlier.
                 await self._lock_step.sleep(SLICE_S)
-                await self._lock_step.idle()
+                await self._lock_step.wait_for_idleness()
         else:
             self._deployment.kill(replica)
 
@@ -388,10 +397,10 @@ class Play:
         step = self._cluster.step
         if self._is_deleting(sum(write.step < step for write in self._cluster.writes)):
             return
-        await asyncio.sleep(max(0, self._cluster.rest_of_rollout_second()))
-        self._begin_step()
-        if await self._take():
-            self._cluster.begin_step(step)
+        await asyncio.sleep(max(0, self._cluster.compute_rollout_wait_s()))
+        self._start_next_step()
+        if await self._take_step():
+            self._cluster.start_step(step)
         else:
             self._states.append(None)
 
@@ -401,15 +410,15 @@ class Play:
 
     def _pause(self, replica: Replica) -> None:
         replica.pause()
-        if replica.fixed_ports(replica.find_shared_listeners()):
+        if replica.select_fixed_ports(replica.find_shared_listeners()):
             self._log.note("process", "its successor needs its ports: only the write of the paused replica remains", replica)
             self._deployment.kill(replica)
 
     async def _freeze(self, index: int) -> None:
         """Pause the idle leader. Its successor takes over before the step, which may need its webhooks."""
-        frozen = Frozen(self._lock_step.leader, self._reach(index))
+        frozen = Frozen(self._lock_step.leader, self._mark_reached(index))
         self._pause(frozen.replica)
-        await self._rest()
+        await self._run_until_rest()
         self._frozen.append(frozen)
 
     async def _thaw(self, frozen: Frozen) -> None:
@@ -421,12 +430,12 @@ class Play:
             return
         behind = f"; its watch of {lagging} lags" if lagging else ""
         self._log.note("process", f"replica {replica.number}, which is no longer leader, resumes{behind}", replica)
-        await overlap(self._lock_step, replica, lagging, self._test.timer_s)
+        await run_former_leader(self._lock_step, replica, lagging, self._test.timer_s)
         self._deployment.kill(replica)
         self._log.note("process", f"replica {replica.number} exits", replica)
         self._lock_step.disturb()
 
-    async def _arrive(self, late: LateWrite) -> None:
+    async def _deliver_late_write(self, late: LateWrite) -> None:
         """Apply the delayed write of a former leader. It continues on its stale cache, as client-go does until a renewal
         fails.
         """
@@ -435,12 +444,12 @@ class Play:
         late.replica.resume()
         self._lock_step.disturb()
         await self._lock_step.serve(late.replica, late.call)
-        await self._rest()
+        await self._run_until_rest()
         self._deployment.kill(late.replica)
 
     async def _take_unobserved(self, index: int) -> None:
         """Take steps of which the operator learns late, or only the outcome."""
-        fault = self._reach(index)
+        fault = self._mark_reached(index)
         replica = self._lock_step.leader
         if fault.kind == "down":
             self._is_down = True
@@ -448,12 +457,12 @@ class Play:
         replica.held.add(fault.resource or ALL)
         last = min(fault.step + fault.span - 1, len(self._steps))
         first_write = len(self._cluster.writes)
-        while not (is_rejected := bool(await self._take())):
-            await self._rest()
+        while not (is_rejected := bool(await self._take_step())):
+            await self._run_until_rest()
             if self._cluster.step == last or self._is_deleting(first_write):
                 break
             self._states.append(None)
-            self._begin_step()
+            self._start_next_step()
         self._is_down = False
         if fault.kind == "expire":
             await self._expire(replica)
@@ -465,12 +474,12 @@ class Play:
     async def _catch_up(self, *, is_first: bool) -> None:
         """Let the operator finish the previous step, since the present one was rejected without it."""
         if is_first:
-            await self._rest()
+            await self._run_until_rest()
             return
         self._states.pop()
         self._cluster.step -= 1
         await self._conclude()
-        self._begin_step()
+        self._start_next_step()
 
     def _is_deleting(self, since: int) -> bool:
         """Whether a finalizer holds up the user's deletion. kubectl waits for it, so the next step does, too."""
@@ -487,7 +496,7 @@ class Play:
         replica.held = set()
         self._lock_step.disturb()
         while self._lock_step.silence.unchanged_s < RELIST_S and replica.process.exit_code is None:
-            await self._lock_step.idle()
+            await self._lock_step.wait_for_idleness()
             if resources <= {call.resource for call in replica.endpoint.calls}:
                 return
             await self._lock_step.sleep(SLICE_S)
@@ -495,18 +504,18 @@ class Play:
     async def _restart_stale(self, index: int) -> bool:
         """Restart the operator on an API server that is behind, and then catches up. Returns whether the operator allows it."""
         fault = self._test.faults[index]
-        position = stale_position(self._cluster.writes, fault)
+        position = find_stale_position(self._cluster.writes, fault)
         if position is None:
             return False
         self._deployment.kill(self._lock_step.leader)
-        self._reach(index)
+        self._mark_reached(index)
         replica = await self._deployment.start()
         replica.stale = {fault.resource: self._cluster.versions[position] - 1}
         self._service.has_listed_stale = False
         replica.observed = position
         self._cluster.rules.note_unacknowledged()
         self._lagging.append((replica, fault))
-        await self._rest()
+        await self._run_until_rest()
         replica.stale = {}
         self._lock_step.expects_stale_restart = index < len(self._test.faults) - 1
         # An informer may start only on demand. If the restart has not needed it, the operator has withstood the fault.

@@ -26,7 +26,7 @@ import psutil
 
 from kubeproof.conformance.operators.harness import namespaces
 from kubeproof.conformance.operators.harness.surroundings import Address
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 
 # From netdevice(7).
 SIOCSIFFLAGS = 0x8914
@@ -63,7 +63,7 @@ class Runtime:
 
     def call(self, name: str, *files: int, **arguments: object) -> int:
         """Call a method in that process. Raises its OSError."""
-        with uninterrupted():
+        with defer_signals():
             namespaces.send(self._channel, [name, arguments], [*files])
             return self._receive()
 

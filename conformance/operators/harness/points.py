@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Container, Sequence
 
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Point
-from kubeproof.conformance.operators.harness.server import key_of
+from kubeproof.conformance.operators.harness.server import derive_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -25,7 +25,7 @@ TEMPLATE_HASHES = ("pod-template-hash", "controller-revision-hash", "controller.
 """The labels with the hash in the name of a ReplicaSet or a ControllerRevision. It differs between releases."""
 
 
-class Numbers:
+class PointCounter:
     """Assigns the ordinals of points. It counts them for each object's name, and also across all names."""
 
     def __init__(self) -> None:
@@ -49,20 +49,20 @@ class Points:
 
     def __init__(self, faults: Sequence[Fault]) -> None:
         self._faults = faults
-        self._numbers = Numbers()
+        self._numbers = PointCounter()
         self.reached: list[int | None] = [None] * len(faults)
         """For each fault the number of writes before it."""
         self.kinds: dict[str, str] = {}
         """The kind of each resource that the operator has read or tried to write."""
 
-    def next(self, step: int, verb: str, subresource: str, write: Write) -> Point:
+    def name_write(self, step: int, verb: str, subresource: str, write: Write) -> Point:
         """Return the point of a write that is about to happen."""
-        resource = key_of(write).resource
+        resource = derive_object_key(write).resource
         self.kinds[resource] = write.value.get("kind", resource)
-        name = name_of(write.value["metadata"])
+        name = make_stable_name(write.value["metadata"])
         return self._numbers.assign(Point(step, verb, "/".join(filter(None, (resource, subresource))), name, 0))
 
-    def fault_at(self, point: Point) -> int | None:
+    def find_write_fault(self, point: Point) -> int | None:
         """Return the index of the first pending fault at this write, if any."""
         return self.find(AT_WRITES, self._numbers.list_names(point))
 
@@ -76,7 +76,7 @@ class Points:
         self._numbers.count(point)
 
 
-def name_of(metadata: Object) -> str:
+def make_stable_name(metadata: Object) -> str:
     """Return the namespace and the name of an object, with * for what differs between runs."""
     name = metadata.get("name") or ""
     prefix = metadata.get("generateName", "")[:PREFIX_MAX]

@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.environment import LOOPBACK
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import Certificate, certificate
+from kubeproof.conformance.serve.credentials import Certificate, generate_certificate
 from kubeproof.conformance.serve.manifests import Manifest, apply
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create
 
@@ -41,37 +41,37 @@ def prepare(operator: Operator) -> Prepared:
     """Apply the setup to a new cluster. Raises InvalidInput."""
     # In a thread with a running event loop, such as a notebook's, the cluster would call webhooks that nobody serves yet.
     with ThreadPoolExecutor(1) as thread:
-        return thread.submit(_prepared, operator).result()
+        return thread.submit(_apply_setup, operator).result()
 
 
-def _prepared(operator: Operator) -> Prepared:
-    identity = certificate(LOOPBACK, datetime.now(UTC), API_SERVER_NAMES)
+def _apply_setup(operator: Operator) -> Prepared:
+    identity = generate_certificate(LOOPBACK, datetime.now(UTC), API_SERVER_NAMES)
     cluster = Cluster(operator, Snapshot(), identity.certificate.decode())
     warnings = list[str]()
     cluster.converge()
     for manifest in operator.setup:
-        apply(_without_authorities(manifest), cluster.read, warnings.append)
+        apply(_strip_ca_bundles(manifest), cluster.read, warnings.append)
         cluster.components.converge()
     cluster.stay_awake(ROUTES_S)
     cluster.converge()
-    token = _token(cluster, operator.service_account) if operator.service_account else ""
-    return Prepared(cluster.snapshot(), identity, token, tuple(warnings))
+    token = _request_token(cluster, operator.service_account) if operator.service_account else ""
+    return Prepared(cluster.take_snapshot(), identity, token, tuple(warnings))
 
 
-def _without_authorities(manifest: Manifest) -> Manifest:
+def _strip_ca_bundles(manifest: Manifest) -> Manifest:
     """Remove the caBundle of each webhook behind a Service: the operator serves it with our certificate, as with envtest."""
     if manifest.value["kind"] not in WITH_WEBHOOKS:
         return manifest
 
-    def stripped(value: dict[str, Any]) -> dict[str, Any]:
+    def strip(value: dict[str, Any]) -> dict[str, Any]:
         if isinstance(config := value.get("clientConfig"), dict) and "service" in config:
             config.pop("caBundle", None)
         return value
 
-    return manifest._replace(value=json.loads(json.dumps(manifest.value), object_hook=stripped))
+    return manifest._replace(value=json.loads(json.dumps(manifest.value), object_hook=strip))
 
 
-def _token(cluster: Cluster, account: str) -> str:
+def _request_token(cluster: Cluster, account: str) -> str:
     namespace, _, name = account.partition("/")
     accounts = [key for key in cluster.objects if key.resource == "serviceaccounts"]
     if Key("serviceaccounts", namespace, name) not in accounts:

@@ -24,7 +24,7 @@ from pathlib import Path
 import psutil
 
 from kubeproof.conformance.operators.harness import guard
-from kubeproof.conformance.operators.harness.activity import newest_pid, processes_among
+from kubeproof.conformance.operators.harness.activity import filter_processes, read_latest_pid
 from kubeproof.conformance.operators.harness.environment import Launch
 from kubeproof.conformance.operators.harness.last_error import GO_CRASH, find_last_error
 from kubeproof.conformance.operators.harness.pod import Host
@@ -106,12 +106,12 @@ class ProcessTree:
         if self._output.closed:
             return False
         # A process gets its id a moment before it is listed, so each id is looked for three times.
-        self._newest_pids.append(latest := newest_pid())
+        self._newest_pids.append(latest := read_latest_pid())
         recent = range(self._newest_pids[0] + 1, latest + 1)
         if latest and len(self._newest_pids) == 4 and 0 <= latest - self._newest_pids[0] <= PROBED_MAX:
             if not recent:
                 return False
-            present = processes_among([*recent, *self.pids]) | self._others
+            present = filter_processes([*recent, *self.pids]) | self._others
         else:
             present = set(psutil.pids())
         for pid in self.pids - present:
@@ -125,11 +125,11 @@ class ProcessTree:
         self._others = present - self.pids
         return len(self.pids) > count
 
-    def listeners(self) -> set[tuple[str, int]]:
+    def find_listeners(self) -> set[tuple[str, int]]:
         """Return the addresses and TCP ports on which the processes listen."""
         return self.host.find_listeners(self.pids)
 
-    def processor_s(self) -> float:
+    def measure_processor_s(self) -> float:
         """Return the processor time that the processes have used."""
         seconds = 0.0
         for pid in self.pids:
@@ -137,7 +137,7 @@ class ProcessTree:
                 seconds += sum(psutil.Process(pid).cpu_times()[:4])
         return seconds
 
-    def last_output(self) -> str:
+    def read_last_output(self) -> str:
         """Return the last error in the output, or else its last line."""
         self._read()
         return find_last_error(self._crash or [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])])
@@ -166,7 +166,7 @@ class ProcessTree:
             self._guard.tell(-pid)
         self.pids = set()
         self._read()
-        self._take(self._partial)
+        self._take_line(self._partial)
         self._partial = b""
         self._loop.remove_reader(self._output)
         self._output.close()
@@ -194,9 +194,9 @@ class ProcessTree:
         *lines, rest = (self._partial + data).split(b"\n")
         self._partial = rest[:LINE_MAX]
         for line in lines:
-            self._take(line)
+            self._take_line(line)
 
-    def _take(self, line: bytes) -> None:
+    def _take_line(self, line: bytes) -> None:
         if text := line[:LINE_MAX].decode(errors="replace").rstrip():
             self._last.append(text)
             if text.startswith(GO_CRASH) and not self._crash:

@@ -35,7 +35,7 @@ def list_races(operator: Operator, records: Sequence[Record], singles: Sequence[
     in_step = Counter[Hashable]()
     in_plan = Counter[Hashable]()
     priorities: dict[Fault, tuple[int, bool, int]] = {}
-    for fault, context, is_minor in (*_at_requests(operator, records), *_in_batches(records[0], singles)):
+    for fault, context, is_minor in (*_generate_request_races(operator, records), *_generate_batch_races(records[0], singles)):
         in_step[fault.kind, context, fault.step] += 1
         in_plan[fault.kind, context] += 1
         rank = in_step[fault.kind, context, fault.step]
@@ -45,7 +45,7 @@ def list_races(operator: Operator, records: Sequence[Record], singles: Sequence[
     return sorted(priorities, key=priorities.__getitem__)
 
 
-def _at_requests(operator: Operator, records: Sequence[Record]) -> Iterator[Race]:
+def _generate_request_races(operator: Operator, records: Sequence[Record]) -> Iterator[Race]:
     requests = records[0].requests
     points = find_common([[request.point for request in record.requests] for record in records])
     # The verb, resource and name of each request, padded so that the first and the last have neighbours.
@@ -73,7 +73,7 @@ def _list_kinds(operator: Operator, request: RecordedRequest) -> Iterator[FaultK
         yield "touch"
 
 
-def _in_batches(record: Record, singles: Sequence[Fault]) -> Iterator[Race]:
+def _generate_batch_races(record: Record, singles: Sequence[Fault]) -> Iterator[Race]:
     """Yield the faults that hold back several events, with these in one batch."""
     watched = [write for write in record.writes if (write.step, write.key.resource) in record.observed]
     for fault in singles:

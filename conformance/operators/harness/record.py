@@ -4,7 +4,7 @@ A `Record` has the converged state after each step, every write with its author,
 reason why the test ended. The oracles check it, faults.py derives further tests from it, and reports quote it. It consists of
 plain values, so that a worker process can return it.
 
-`Judge` is the callback through which the caller can end a step or a test early.
+`OnlineChecker` is the callback through which the caller can end a step or a test early.
 """
 
 from __future__ import annotations
@@ -169,7 +169,7 @@ class Record(NamedTuple):
     """The steps that the API server has accepted without a change."""
 
 
-class Judge(Protocol):
+class OnlineChecker(Protocol):
     """The checks that the harness calls while a test runs."""
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:

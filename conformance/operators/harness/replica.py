@@ -60,7 +60,7 @@ class Replica:
         """All that must sleep for it to be idle."""
         return [self.process, *self.stubs.values()]
 
-    def holds(self, stream: Stream) -> bool:
+    def is_held(self, stream: Stream) -> bool:
         """Whether a watch is stalled."""
         return ALL in self.held or stream.resource in self.held
 
@@ -77,9 +77,9 @@ class Replica:
 
     def find_shared_listeners(self) -> set[tuple[str, int]]:
         """Return the addresses and ports on which it listens in the network of this machine."""
-        return set() if self.host.has_own_network else self.process.listeners()
+        return set() if self.host.has_own_network else self.process.find_listeners()
 
-    def fixed_ports(self, listeners: Iterable[tuple[str, int]]) -> tuple[int, ...]:
+    def select_fixed_ports(self, listeners: Iterable[tuple[str, int]]) -> tuple[int, ...]:
         """Return the ports of its listeners that another replica would need, too."""
         return tuple(sorted({port for _, port in listeners if port < EPHEMERAL_MIN} - self.launch.ports))
 

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, Point, Step
-from kubeproof.conformance.operators.harness.points import Numbers, Points, name_of
+from kubeproof.conformance.operators.harness.points import PointCounter, Points, make_stable_name
 from kubeproof.conformance.operators.harness.record import Key, RecordedRequest
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -30,7 +30,7 @@ class Requests:
         self._cluster = cluster
         self._points = points
         self._steps = steps
-        self._numbers = Numbers()
+        self._numbers = PointCounter()
         self.recorded: list[RecordedRequest] = []
 
     def add(self, call: Call) -> int | None:
@@ -43,7 +43,9 @@ class Requests:
             self._points.kinds.setdefault(call.resource, target["kind"])
         name = ANY_NAME
         if attributes.name:
-            name = name_of(target["metadata"] if target else {"namespace": attributes.namespace, "name": attributes.name})
+            name = make_stable_name(
+                target["metadata"] if target else {"namespace": attributes.namespace, "name": attributes.name}
+            )
         resource = "/".join(filter(None, (call.resource, attributes.subresource)))
         point = self._numbers.assign(Point(self._cluster.step, attributes.verb, resource, name, 0))
         is_in_webhook = self._cluster.handler.is_waiting

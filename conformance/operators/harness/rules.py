@@ -16,7 +16,13 @@ from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, 
 from kubeproof.conformance.operators.harness.wall_clock import WallClock
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, all_rules, is_violated, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import (
+    MALFORMED_OBJECT_ERRORS,
+    Checker,
+    is_violated,
+    load_all_rules,
+    select_rules_with,
+)
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
 from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, MACHINES, REFERENCE, Finding
 from kubeproof.impl.apiserver.messages import Request
@@ -24,8 +30,8 @@ from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
 
-OF_REFERENCE = Checker(rules_with(BODIES, CLOUD, FLAGS, MACHINES, REFERENCE))
-OF_RELEASE = Checker(rules_with(BODIES, CLOUD, FLAGS, MACHINES))
+REFERENCE_CHECKER = Checker(select_rules_with(BODIES, CLOUD, FLAGS, MACHINES, REFERENCE))
+RELEASE_CHECKER = Checker(select_rules_with(BODIES, CLOUD, FLAGS, MACHINES))
 QUOTAS = "quotas_show_the_usage"
 ESTABLISHED_BY = {
     "budgets_show_the_allowance": ("disruption-controller",),
@@ -64,7 +70,7 @@ class Rules:
         self.history = History(wall.read(), cloud, {machine.name: machine for machine in machines}, flags=flags)
         for write in creations:
             self.history.add(write)
-        self.monitor = Monitor(OF_RELEASE if replacement.names else OF_REFERENCE, self.history)
+        self.monitor = Monitor(RELEASE_CHECKER if replacement.names else REFERENCE_CHECKER, self.history)
         self.violated: dict[str, RuleViolation] = {}
         self.step = 0
         self.has_former_leader_written = False
@@ -132,8 +138,8 @@ class Rules:
         findings = {}
         for id_ in sorted(self._converged):
             try:
-                findings[id_] = all_rules()[id_].holds(None, self.history)
-            except UNREADABLE as error:
+                findings[id_] = load_all_rules()[id_].holds(None, self.history)
+            except MALFORMED_OBJECT_ERRORS as error:
                 self.monitor.unchecked.setdefault(id_, f"it cannot read the objects after step {self.step}: {error!r}")
         return findings
 

@@ -20,11 +20,11 @@ from kubeproof.conformance.operators.harness.deployment import Site
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
-from kubeproof.conformance.operators.harness.play import Play
+from kubeproof.conformance.operators.harness.play import Execution
 from kubeproof.conformance.operators.harness.pod import Runtime
 from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.process import Guard
-from kubeproof.conformance.operators.harness.record import Judge, Key, Record
+from kubeproof.conformance.operators.harness.record import Key, OnlineChecker, Record
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import write_certificate
 from kubeproof.impl.apiserver.strategy import Object
@@ -55,7 +55,7 @@ class Harness:
         """The objects of the cluster after the setup."""
         return self._prepared.snapshot.objects
 
-    def run(self, test: OperatorTest, judge: Judge | None = None, command: tuple[str, ...] = ()) -> Record:
+    def run(self, test: OperatorTest, judge: OnlineChecker | None = None, command: tuple[str, ...] = ()) -> Record:
         """Run a test, with the operator's command or another one. No process of it is left afterwards.
 
         Raises InvalidInput if the command cannot be executed.
@@ -71,9 +71,9 @@ class Harness:
             asyncio.Runner(loop_factory=lambda: loop) as runner,
         ):
             site = Site(operator, self._guard, Path(folder), self._identity, self._tls, self._runtime)
-            execution = Play(loop, site, cluster, prepared.token, test, judge)
+            execution = Execution(loop, site, cluster, prepared.token, test, judge)
             runner.run(execution.run())
-        record = execution.record()
+        record = execution.build_record()
         if record.ending.reason == "no-start":
             record = record._replace(ending=record.ending._replace(message="; ".join((record.ending.message, *self._lost))))
         processor_s = record.processor_s + time.process_time() - started

@@ -72,11 +72,11 @@ class Server(ReportingServer):
     def before_access(self, request: Request) -> StoreError | None:
         """Return the error for a write that is not admitted."""
         origin = ORIGIN.get()
-        if origin and origin.admits and (write := self._effect(request)) and not origin.admits(write):
+        if origin and origin.admits and (write := self._preview_write(request)) and not origin.admits(write):
             return _LeaderChanged()
         return None
 
-    def _effect(self, request: Request) -> Write | None:
+    def _preview_write(self, request: Request) -> Write | None:
         """Return the write that a request would make. The API server's transactions have one comparison and one operation."""
         if not isinstance(request, TxnRequest) or not isinstance(change := request.success[0], PutRequest | DeleteRangeRequest):
             return None
@@ -90,10 +90,10 @@ class Server(ReportingServer):
             write = Decoder().decode(Event(EventType.PUT, pair._replace(value=change.value), previous))
         else:
             write = Decoder().decode(Event(EventType.DELETE, pair, previous))
-        return write if write and key_of(write).resource not in UNRECORDED else None
+        return write if write and derive_object_key(write).resource not in UNRECORDED else None
 
 
-def key_of(write: Write) -> Key:
+def derive_object_key(write: Write) -> Key:
     """Return the key of the written object."""
     group = write.value["apiVersion"].rpartition("/")[0]
     resource = f"{write.kind}.{group}" if group and "." not in write.kind else write.kind
@@ -109,10 +109,10 @@ def only_updates_times(old: Object | None, new: Object | None) -> bool:
     """Whether only timestamps differ. Whether such a write happens at all depends on whether a second has passed."""
     if not (old and new) or old.get("spec") != new.get("spec"):  # a time in a template restarts pods
         return False
-    return _differ_only_in_times(content(old), content(new))
+    return _differ_only_in_times(strip_bookkeeping(old), strip_bookkeeping(new))
 
 
-def content(value: Object) -> Object:
+def strip_bookkeeping(value: Object) -> Object:
     """Return an object without the metadata that changes with every write."""
     return value | {"metadata": {field: child for field, child in value["metadata"].items() if field not in BOOKKEEPING}}
 

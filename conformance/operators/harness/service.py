@@ -19,9 +19,16 @@ from kubeproof.conformance.operators.harness.inputs import Point
 from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, RecordedWrite
 from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
-from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED, Origin, is_lock, key_of, only_updates_times
+from kubeproof.conformance.operators.harness.server import (
+    LEASES,
+    UNRECORDED,
+    Origin,
+    derive_object_key,
+    is_lock,
+    only_updates_times,
+)
 from kubeproof.conformance.serve.manifests import message_of
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event, Watch
@@ -65,14 +72,14 @@ class Service:
         key = Key(call.resource, call.attributes.namespace, call.attributes.name)
         return call.attributes.verb != "watch" and (call.resource in (LEASES, *UNRECORDED) or key in self._cluster.locks)
 
-    def begin(self, replica: Replica, call: Call, *, is_leader: bool) -> Outcome:
+    def start_request(self, replica: Replica, call: Call, *, is_leader: bool) -> Outcome:
         """Pass a request to the API server. Only the writes of the present leader have points."""
         outcome = Outcome()
-        admits = partial(self._admits, replica, call, outcome) if is_leader else self._admit_former_leader
-        origin = Origin(OPERATOR, call.attributes.verb, admits, partial(self._completed, replica, call, outcome))
+        admits = partial(self._admit_leader, replica, call, outcome) if is_leader else self._admit_former_leader
+        origin = Origin(OPERATOR, call.attributes.verb, admits, partial(self._annotate_write, replica, call, outcome))
         if self._cluster.replacement.names:
             origin = origin._replace(controller=self._name_controller(call))
-        outcome.number, outcome.result = self._cluster.begin(self._request(replica, call), origin)
+        outcome.number, outcome.result = self._cluster.start_request(self._rewrite_request(replica, call), origin)
         return outcome
 
     def respond(self, replica: Replica, call: Call, number: int, response: Response) -> None:
@@ -88,11 +95,11 @@ class Service:
         if call.resource and not self.is_background(call):
             replica.milestones.add(CONNECTED)
         if isinstance(response.body, Watch):
-            response = response._replace(body=self._stream(replica, call, number, response.body))
+            response = response._replace(body=self._open_stream(replica, call, number, response.body))
         replica.observe(response.body)
         call.respond(response)
 
-    def _request(self, replica: Replica, call: Call) -> Request:
+    def _rewrite_request(self, replica: Replica, call: Call) -> Request:
         request = call.request
         if self._token:
             request = request._replace(headers={"authorization": f"Bearer {self._token}", **request.headers})
@@ -107,7 +114,7 @@ class Service:
         exact = {"resourceVersion": str(replica.stale[call.resource]), "resourceVersionMatch": "Exact", "limit": "0"}
         return request._replace(query={**request.query, **exact})
 
-    def _stream(self, replica: Replica, call: Call, number: int, watch: Watch) -> Stream:
+    def _open_stream(self, replica: Replica, call: Call, number: int, watch: Watch) -> Stream:
         stream = Stream(number, watch, call.resource)
         since = call.request.query.get("resourceVersion", "")
         if since.isdecimal() and 0 < int(since) < replica.compacted and not call.request.is_set("sendInitialEvents"):
@@ -120,15 +127,15 @@ class Service:
             replica.endpoint.streams.append(stream)
         return stream
 
-    def _admits(self, replica: Replica, call: Call, outcome: Outcome, write: Write) -> bool:
+    def _admit_leader(self, replica: Replica, call: Call, outcome: Outcome, write: Write) -> bool:
         """Note the point and the fault of a write that is about to happen, and return whether it may take effect."""
         if is_lock(write):
-            if self._cluster.step == 0 or key_of(write) in self.locks:
-                self.locks.add(key_of(write))
+            if self._cluster.step == 0 or derive_object_key(write) in self.locks:
+                self.locks.add(derive_object_key(write))
                 replica.milestones.add(LEADS)
         elif outcome.point is None and not outcome.has_written and not only_updates_times(write.old, write.new):
-            outcome.point = self._points.next(self._cluster.step, call.attributes.verb, call.attributes.subresource, write)
-            outcome.fault = self._points.fault_at(outcome.point)
+            outcome.point = self._points.name_write(self._cluster.step, call.attributes.verb, call.attributes.subresource, write)
+            outcome.fault = self._points.find_write_fault(outcome.point)
         if outcome.fault is None or self._is_applied(outcome.fault):
             return True
         if write.creates:
@@ -143,9 +150,9 @@ class Service:
     def _name_controller(self, call: Call) -> str:
         replacement = self._cluster.replacement
         user_agent = call.request.headers.get("user-agent", "")
-        return replacement.name_actor(user_agent) if replacement.names else actor_of(user_agent)
+        return replacement.name_actor(user_agent) if replacement.names else identify_actor(user_agent)
 
-    def _completed(self, replica: Replica, call: Call, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:
+    def _annotate_write(self, replica: Replica, call: Call, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:
         point = None if outcome.has_written else outcome.point
         if point:
             self._points.count(point)

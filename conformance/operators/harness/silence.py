@@ -37,7 +37,7 @@ class Silence:
         """How much longer the operator must be silent to count as at rest."""
         return max(self._needed_s, self.timer_s) - self.silent_s
 
-    def slept(self, seconds: float) -> None:
+    def note_sleep(self, seconds: float) -> None:
         """Note a time in which nothing has happened."""
         self.silent_s += seconds
         self.unchanged_s += seconds
@@ -50,7 +50,7 @@ class Silence:
         """Whether a timer repeats a request, although nothing has changed since it was last made."""
         return self.unchanged_s >= BRIEF_S and any(request[:2] == (method, path) for request in self._repeats)
 
-    def requested(self, method: str, path: str, code: int) -> None:
+    def note_request(self, method: str, path: str, code: int) -> None:
         """Note a request of the operator, with the code of its response."""
         self.burst += 1
         self._repeats[method, path, code] += 1
@@ -59,12 +59,12 @@ class Silence:
         if method != "GET":
             self._needed_s = BRIEF_S
 
-    def changed(self) -> None:
+    def note_change(self) -> None:
         """Note that an object, or what the operator can know of it, has changed."""
         self.silent_s = self.unchanged_s = 0
         self._repeats.clear()
 
-    def failed(self) -> None:
+    def note_injected_error(self) -> None:
         """Note that a request of the operator has got an injected error."""
-        self.changed()
+        self.note_change()
         self._needed_s = RETRY_S

@@ -28,7 +28,7 @@ class NotPossible(Exception):
     """A step cannot be taken in the present state."""
 
 
-def title(step: Step) -> str:
+def describe_step(step: Step) -> str:
     """Describe a step in a few words."""
     metadata = step.value.get("metadata") or {}
     labels = ",".join(f"{name}={value}" for name, value in (metadata.get("labels") or {}).items())
@@ -39,10 +39,10 @@ def title(step: Step) -> str:
 def list_requests(step: Step, cluster: Cluster) -> list[Request]:
     """Return the requests that take a step. The machine of a lost node stops here. Raises NotPossible."""
     if step.verb == "lose-pod":
-        metadata = _pod(step.value, cluster)["metadata"]
+        metadata = _select_pod(step.value, cluster)["metadata"]
         return [delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)]
     if step.verb == "evict":
-        return [_evict(_pod(step.value, cluster))]
+        return [_evict(_select_pod(step.value, cluster))]
     if step.verb == "lose-node":
         return _lose_node(step.value, cluster)
     path = path_of(step.value, cluster.read)
@@ -76,7 +76,7 @@ def is_taken(step: Step, response: Response) -> bool:
     return response.code < 300 or (step.verb == "evict" and response.code == 429)
 
 
-def rejection(response: Response) -> str:
+def explain_rejection(response: Response) -> str:
     """Return why a step was rejected, without the whole patched object that the API server quotes first."""
     return re.sub(r"^.*? is invalid: patch: Invalid value: ", "", message_of(response))
 
@@ -110,7 +110,7 @@ def _patch(step: Step, path: str, subresource: str) -> Request:
     return Request("PATCH", path, QUERY, HEADERS, json.dumps(value).encode())
 
 
-def _pod(selection: Object, cluster: Cluster) -> Object:
+def _select_pod(selection: Object, cluster: Cluster) -> Object:
     """Return the oldest pod with the given name or labels. Generated names would sort differently in each test."""
     metadata = selection.get("metadata") or {}
     namespace = metadata.get("namespace") or "default"
@@ -139,7 +139,7 @@ def _evict(pod: Object) -> Request:
 
 def _lose_node(selection: Object, cluster: Cluster) -> list[Request]:
     is_pod = selection.get("kind") == "Pod"
-    name = _pod(selection, cluster)["spec"].get("nodeName", "") if is_pod else selection["metadata"]["name"]
+    name = _select_pod(selection, cluster)["spec"].get("nodeName", "") if is_pod else selection["metadata"]["name"]
     node = cluster.objects.get(Key("nodes", "", name))
     if node is None:
         names = ", ".join(sorted(key.name for key in cluster.objects if key.resource == "nodes"))

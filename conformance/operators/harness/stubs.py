@@ -13,13 +13,13 @@ from collections.abc import Collection
 from functools import partial
 from pathlib import Path
 
-from kubeproof.conformance.operators.harness.environment import LOOPBACK, launch_stub
+from kubeproof.conformance.operators.harness.environment import LOOPBACK, prepare_stub_launch
 from kubeproof.conformance.operators.harness.log import Log
 from kubeproof.conformance.operators.harness.pod import Host, Pod, Runtime, connect
 from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
 from kubeproof.conformance.operators.harness.routes import Target
 from kubeproof.conformance.operators.harness.surroundings import Address
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.verdict import InvalidInput
 
 START_S = 60
@@ -54,13 +54,13 @@ class Stubs:
         problem = f"does not listen on {LOOPBACK}:{stub.port} within {START_S} s"
         if process.exit_code is not None:
             problem = f"exited with code {process.exit_code}"
-        output = process.last_output() or "none"
+        output = process.read_last_output() or "none"
         raise InvalidInput("--stub", None, f"`{stub.text}` for {target.name} {problem}; its last output: {output}")
 
     def keep(self, targets: Collection[Target]) -> None:
         """End the stubs of all other targets."""
         for target in self.processes.keys() - targets:
-            with uninterrupted():
+            with defer_signals():
                 process = self.processes.pop(target)
                 process.kill()
                 process.host.close()
@@ -68,9 +68,9 @@ class Stubs:
     def _start(self, target: Target) -> ProcessTree:
         self._started += 1
         variables = {"POD_NAME": target.name, "POD_NAMESPACE": target.namespace, "POD_IP": target.address}
-        started = launch_stub(target.stub, self._folder / f"stub-{self._started}", variables | {"HOSTNAME": target.name})
+        started = prepare_stub_launch(target.stub, self._folder / f"stub-{self._started}", variables | {"HOSTNAME": target.name})
         on_line = partial(self._note_line, target)
-        with uninterrupted():
+        with defer_signals():
             pod = Pod(self._runtime)
             try:
                 self.processes[target] = ProcessTree(started, self._directory, pod, self._guard, on_line)

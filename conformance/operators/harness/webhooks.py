@@ -35,7 +35,7 @@ class OperatorWebhooks(WebhookClient):
 
     def __init__(self, cluster: Cluster, leader: Callable[[], Replica], warn: Callable[[str], None]) -> None:
         self._urls: dict[str, str] = {}
-        super().__init__(Destinations(self._urls), self._resolved, self._dialled)
+        super().__init__(Destinations(self._urls), self._resolve_loopback, self._dial_leader)
         self._cluster = cluster
         self._leader = leader
         self._warn = warn
@@ -43,50 +43,50 @@ class OperatorWebhooks(WebhookClient):
         """The last one on which a replica has served webhooks."""
         self.calls = 0
 
-    def look(self) -> None:
+    def detect_port(self) -> None:
         """Find out whether the leader serves webhooks by now, if the cluster has any."""
         replica = self._leader()
-        services = [service for value in self._cluster.objects.values() for service in _services(value)]
+        services = [service for value in self._cluster.objects.values() for service in _list_webhook_services(value)]
         if replica.webhook_port is not None or replica.is_killed or not services:
             return
-        targets = [service_port.get("targetPort") for key in services for service_port in self._ports_of(key)]
+        targets = [service_port.get("targetPort") for key in services for service_port in self._list_service_ports(key)]
         wanted = [replica.launch.webhook_port] if replica.launch.webhook_port else [*targets, DEFAULT_PORT]
-        listening = {port for _, port in replica.process.listeners()}
+        listening = {port for _, port in replica.process.find_listeners()}
         if port := next((candidate for candidate in wanted if candidate in listening), None):
             replica.webhook_port = self._port = port
             replica.milestones.add(SERVES_WEBHOOKS)
 
-    async def results(self, calls: Sequence[Call], end: float) -> list[Result]:
+    async def call_all(self, calls: Sequence[Call], end: float) -> list[Result]:
         """Make calls. While an operator with webhooks is down they fail, as they do in a real cluster."""
-        self.look()
+        self.detect_port()
         for call in calls:
             if call.service and self._port is None:
                 self._warn(NOT_CALLED.format(call.webhook))
             elif call.service:
                 self._urls[call.service] = f"https://{LOOPBACK}:{self._port}"
         # The operator's own Service is usually deployed with it, and no part of the setup.
-        results = await super().results([call._replace(is_service_missing=False) for call in calls], end)
+        results = await super().call_all([call._replace(is_service_missing=False) for call in calls], end)
         self.calls += sum(result.outcome == "responded" for result in results)
         return results
 
-    def _ports_of(self, key: Key) -> list[Object]:
+    def _list_service_ports(self, key: Key) -> list[Object]:
         ports: list[Object] = self._cluster.objects.get(key, {}).get("spec", {}).get("ports") or []
         return ports
 
-    async def _resolved(self, host: str) -> Sequence[str]:
+    async def _resolve_loopback(self, host: str) -> Sequence[str]:
         if host not in ("localhost", LOOPBACK):
             raise OSError(f"{host} is not the operator, whose webhooks are on {LOOPBACK}")
         return [LOOPBACK]
 
-    async def _dialled(self, address: str, port: int, **tls: Any) -> Streams:
+    async def _dial_leader(self, address: str, port: int, **tls: Any) -> Streams:
         replica = self._leader()
-        is_own = port == replica.webhook_port or any(port == listening for _, listening in replica.process.listeners())
+        is_own = port == replica.webhook_port or any(port == listening for _, listening in replica.process.find_listeners())
         if replica.is_killed or replica.is_paused or not is_own:
             raise ConnectionRefusedError
         return await asyncio.open_connection(sock=await connect(replica.host, (address, port)), **tls)
 
 
-def _services(value: Object) -> list[Key]:
+def _list_webhook_services(value: Object) -> list[Key]:
     """Return the Services of the webhooks that an object configures."""
     if value["kind"] in CONFIGURATIONS:
         hooks = value.get("webhooks") or []

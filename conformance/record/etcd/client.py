@@ -21,8 +21,8 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import request_of, watch_request_of
-from kubeproof.conformance.systems.store.answers.writing import as_json
+from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_watch_request
+from kubeproof.conformance.systems.store.answers.writing import serialize_message
 from kubeproof.impl.etcd import requests as etcd
 from kubeproof.impl.etcd.protobuf import decode, encode, encode_alternative
 from kubeproof.impl.store import requests as store
@@ -59,14 +59,14 @@ class User(NamedTuple):
     password: str = ""
 
 
-class _Token(NamedTuple):
+class _AuthenticateResponse(NamedTuple):
     """The response to a login, with the token for later requests."""
 
     header: store.ResponseHeader | None = None
     token: str = ""
 
 
-class _Identified(NamedTuple):
+class _StatusResponse(NamedTuple):
     """The first fields of etcd's StatusResponse, with the cluster id and member id in its header."""
 
     header: etcd.MemberHeader | None = None
@@ -92,9 +92,9 @@ METHODS: dict[type[Any], tuple[str, Any]] = {
     etcd.MemberPromoteRequest: ("Cluster/MemberPromote", etcd.MembersResponse),
     etcd.MemberListRequest: ("Cluster/MemberList", etcd.MembersResponse),
     etcd.AlarmRequest: ("Maintenance/Alarm", etcd.AlarmResponse),
-    etcd.StatusRequest: ("Maintenance/Status", _Identified),
+    etcd.StatusRequest: ("Maintenance/Status", _StatusResponse),
     etcd.MoveLeaderRequest: ("Maintenance/MoveLeader", etcd.MoveLeaderResponse),
-    User: ("Auth/Authenticate", _Token),
+    User: ("Auth/Authenticate", _AuthenticateResponse),
 }
 """Maps the type of a request to its gRPC method and the type of its response."""
 _STEPS = {"create_request": recorded.Create, "cancel_request": recorded.Cancel, "progress_request": recorded.Progress}
@@ -167,7 +167,7 @@ class Client:
         """Send a request in JSON form, and return the exchange as it is recorded: `op`, `req`, and `resp` or `err`."""
         line: JSON = {"op": op, "req": req}
         try:
-            line["resp"] = as_json(self.call(request_of(msgspec.convert(line, recorded.Exchange))))
+            line["resp"] = serialize_message(self.call(convert_request(msgspec.convert(line, recorded.Exchange))))
         except Failed as failure:
             # The recorded format has one code for all requests without a response.
             code = UNAVAILABLE if failure.code == DEADLINE_EXCEEDED else failure.code
@@ -178,7 +178,7 @@ class Client:
             line["resp"]["keys"].sort()
         return line
 
-    def status(self) -> Status:
+    def fetch_status(self) -> Status:
         """Get the member's ids, leader and version. Raises Failed."""
         header, version, _, leader = self.call(etcd.StatusRequest())
         return Status(header.cluster_id, header.member_id, leader, version)
@@ -211,7 +211,7 @@ class Client:
         try:
             return make_stub(f"/etcdserverpb.{method}", encode, partial(decode, response_type))(argument, self._limit_s, metadata)
         except grpc.RpcError as error:
-            raise _failure(error) from None
+            raise _convert_rpc_error(error) from None
 
 
 class Stream:
@@ -229,7 +229,7 @@ class Stream:
         """Send a `create_request`, a `cancel_request` or a `progress_request`."""
         [(name, fields)] = req.items()
         step = {} if name == "progress_request" else {"req": fields}
-        self._requests.put(watch_request_of(msgspec.convert(step, _STEPS[name])))
+        self._requests.put(convert_watch_request(msgspec.convert(step, _STEPS[name])))
 
     def send_message(self, request: store.WatchRequest) -> None:
         """Send a request."""
@@ -238,7 +238,7 @@ class Stream:
     def receive(self, limit_s: float) -> JSON | None:
         """Return the result of `receive_message` as JSON."""
         response = self.receive_message(limit_s)
-        return None if response is None else as_json(response)
+        return None if response is None else serialize_message(response)
 
     def receive_message(self, limit_s: float) -> store.WatchResponse | None:
         """Wait for the next response; None if the time is up. Raises Failed if the stream has ended."""
@@ -262,8 +262,8 @@ class Stream:
                 self._responses.put(response)
             self._responses.put(Failed(UNAVAILABLE, "the server has closed the stream"))
         except grpc.RpcError as error:
-            self._responses.put(_failure(error))
+            self._responses.put(_convert_rpc_error(error))
 
 
-def _failure(error: Any) -> Failed:
+def _convert_rpc_error(error: Any) -> Failed:
     return Failed(error.code().value[0], error.details() or "")

@@ -13,9 +13,9 @@ from typing import BinaryIO, NamedTuple
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security
 from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answers, record_run
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
-from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, version_of
+from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, read_etcd_version
 from kubeproof.conformance.record.etcd.shared import record_endpoint
-from kubeproof.conformance.record.interruption import ended_by_signals
+from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 
 
@@ -23,40 +23,40 @@ class CannotBeRecorded(Exception):
     """The recording has failed. The message is one line for the user."""
 
 
-class Recorded(NamedTuple):
+class RecordingSummary(NamedTuple):
     """The summary that the command prints. `as_expected` is false if a scenario did not reproduce its bug."""
 
     text: str
     as_expected: bool = True
 
 
-def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, out: str) -> Recorded:
+def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, out: str) -> RecordingSummary:
     """Start a local etcd and record it to the file `out`. Raises CannotBeRecorded."""
     etcd = find(binary)
     if etcd is None:
         raise CannotBeRecorded(f"{binary}: no such executable" if binary else NOT_INSTALLED)
     try:
-        with ended_by_signals(), open_output(out) as file:
+        with interrupt_on_signals(), open_output(out) as file:
             return _record(etcd, plan, format_, scenario, file)
     except (EtcdFailed, CannotBeWritten) as problem:
         raise CannotBeRecorded(str(problem)) from problem
 
 
-def record_running(url: str, plan: Plan, out: str, security: Security | None = None) -> Recorded:
+def record_running(url: str, plan: Plan, out: str, security: Security | None = None) -> RecordingSummary:
     """Write a Run of a store that is already running. Raises CannotBeRecorded."""
     try:
-        with ended_by_signals(), open_output(out) as file:
+        with interrupt_on_signals(), open_output(out) as file:
             counts = record_endpoint(url, plan, file, security or Security())
     except (NotReachable, CannotBeWritten) as problem:
         raise CannotBeRecorded(str(problem)) from problem
-    return Recorded(_summary(url, counts))
+    return RecordingSummary(_summarize(url, counts))
 
 
-def _summary(server: str, counts: Mapping[str, int]) -> str:
+def _summarize(server: str, counts: Mapping[str, int]) -> str:
     return f"{server}, " + ", ".join(f"{name} {count:,}" for name, count in sorted(counts.items()))
 
 
-def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: BinaryIO) -> Recorded:
+def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: BinaryIO) -> RecordingSummary:
     if scenario is not None:
         return _record_scenario(etcd, scenario, file)
     if unknown := set(plan.faults) - FAULTS.keys():
@@ -64,17 +64,17 @@ def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: Bin
     if format_ == "etcd-answers":
         if plan.members > 1 or plan.clients > 1 or plan.faults:
             raise CannotBeRecorded("--format etcd-answers expects one client, one member and no faults")
-        return Recorded(f"etcd {record_answers(etcd, plan, file)}, {plan.operations:,} requests")
+        return RecordingSummary(f"etcd {record_answers(etcd, plan, file)}, {plan.operations:,} requests")
     version, counts = record_run(etcd, plan, file)
-    return Recorded(_summary(f"etcd {version}", counts))
+    return RecordingSummary(_summarize(f"etcd {version}", counts))
 
 
-def _record_scenario(etcd: str, name: str, file: BinaryIO) -> Recorded:
+def _record_scenario(etcd: str, name: str, file: BinaryIO) -> RecordingSummary:
     scenario = SCENARIOS.get(name)
     if scenario is None:
         raise CannotBeRecorded(f"--scenario: expected one of {', '.join(SCENARIOS)}, got {name}")
     is_reproduced = scenario.record(name, etcd, file)
-    return Recorded(
-        f"etcd {version_of(etcd)}, {name} ({scenario.about}): {'reproduced' if is_reproduced else 'not reproduced'}",
+    return RecordingSummary(
+        f"etcd {read_etcd_version(etcd)}, {name} ({scenario.about}): {'reproduced' if is_reproduced else 'not reproduced'}",
         is_reproduced,
     )

@@ -25,15 +25,15 @@ from kubeproof.conformance.record.etcd.watches import CANCEL, CREATE, PROGRESS
 from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.checker import Replay
-from kubeproof.conformance.systems.store.answers.convert import watch_request_of, watch_response_of
+from kubeproof.conformance.systems.store.answers.convert import convert_watch_request, convert_watch_response
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 from kubeproof.conformance.systems.store.answers.watching import Step, WatchedStream
 from kubeproof.impl.store import StorePanic
 from kubeproof.impl.store.requests import WatchResponse
 
-ARRIVES_S = 10.0
+RESPONSE_TIMEOUT_S = 10.0
 """The time within which a response must arrive."""
-DIES_S = 10.0
+EXIT_TIMEOUT_S = 10.0
 UNSYNCED = "etcd_debugging_mvcc_slow_watcher_total"
 """The metric that counts the watchers that lag behind."""
 
@@ -68,12 +68,12 @@ class Differential:
             self._settle()
         was_catching_up = self._watched.is_catching_up(self._step.number)
         self._step = Step(self._step.number + 1, 0, f"request {self._step.number} ({op} {req})")
-        response = self._ask_on_stream(op, req) if on_stream else self._ask(op, req)
+        response = self._send_on_stream(op, req) if on_stream else self._send_request(op, req)
         if not self.died:
             self._receive(self._step.number + 1 if must_wait else self._step.number)
             if was_catching_up:
                 self._settle()
-            self._watched.end()
+            self._watched.end_step()
         return response
 
     def finish(self) -> None:
@@ -85,11 +85,11 @@ class Differential:
 
     # requests
 
-    def _ask(self, op: str, req: JSON) -> JSON:
+    def _send_request(self, op: str, req: JSON) -> JSON:
         line = self._client.ask(op, req)
         difference = self._replay.compare(msgspec.convert(line, Exchange), longest_s=600)
-        self.died = self._replay.died or self._panics()
-        if self.died and not self._member.ends(DIES_S):
+        self.died = self._replay.died or self._try_sending_events()
+        if self.died and not self._member.wait_for_exit(EXIT_TIMEOUT_S):
             raise Differs(f"{self._step.where}: the reference panics, etcd does not")
         # A member that has panicked cannot respond, so UNAVAILABLE is then no difference.
         if difference is not None and not (self.died and line.get("err", {}).get("code") == UNAVAILABLE):
@@ -97,14 +97,14 @@ class Differential:
         resp: JSON = line.get("resp", {})
         return resp
 
-    def _panics(self) -> bool:
+    def _try_sending_events(self) -> bool:
         """Let the reference send the events of this step, and return whether it panicked."""
         with suppress(StorePanic):
-            self._watched.begin(self._step)
+            self._watched.start_step(self._step)
             return False
         return True
 
-    def _ask_on_stream(self, op: str, req: JSON) -> JSON:
+    def _send_on_stream(self, op: str, req: JSON) -> JSON:
         if op == PROGRESS:
             step: recorded.Step = recorded.Progress()
             self._stream.send({"progress_request": {}})
@@ -112,18 +112,18 @@ class Differential:
             kind, name = _ON_STREAM[op]
             step = msgspec.convert({"do": op, "req": req}, kind)
             self._stream.send({name: req})
-        self._watched.ask(watch_request_of(step))
-        self._watched.begin(self._step)
+        self._watched.send(convert_watch_request(step))
+        self._watched.start_step(self._step)
         return {}
 
     # responses on the stream
 
     def _receive(self, before: int) -> None:
         """Compare the watch responses that have arrived, and wait for those of all steps whose number is below `before`."""
-        deadline = time.monotonic() + ARRIVES_S
+        deadline = time.monotonic() + RESPONSE_TIMEOUT_S
         while True:
-            missing = self._watched.missing(before)
-            response = self._stream.receive(ARRIVES_S if missing else 0)
+            missing = self._watched.find_missing(before)
+            response = self._stream.receive(RESPONSE_TIMEOUT_S if missing else 0)
             if response is not None:
                 self._compare(response)
             elif missing is None:
@@ -134,7 +134,7 @@ class Differential:
                 )
 
     def _compare(self, message: JSON) -> None:
-        response = watch_response_of(msgspec.convert(message, recorded.WatchResponse))
+        response = convert_watch_response(msgspec.convert(message, recorded.WatchResponse))
         mismatch = self._watched.take(self._step, response, "got")
         if mismatch is not None:
             field, expected, actual = mismatch.difference
@@ -144,8 +144,8 @@ class Differential:
     def _settle(self) -> None:
         """Wait until all watches are synced and have all events. From then on none counts as catching up."""
         if self._watched.is_catching_up(self._step.number):
-            deadline = time.monotonic() + ARRIVES_S
-            while self._member.metric(UNSYNCED) and time.monotonic() < deadline:
+            deadline = time.monotonic() + RESPONSE_TIMEOUT_S
+            while self._member.read_metric(UNSYNCED) and time.monotonic() < deadline:
                 time.sleep(0.01)
         self._receive(self._step.number + 1)
         self._step = self._step._replace(number=self._step.number + 2)

@@ -44,13 +44,17 @@ def connect(url: str, security: Security, limit_s: float) -> Client:
         raise NotReachable(f"--endpoint: expected a URL such as http://127.0.0.1:2379, got {url}")
     if has_files and parts.scheme == "http":
         raise NotReachable(f"--endpoint: expected https:// with --cacert, --cert or --key, got {url}")
-    return Client(parts.netloc, limit_s, _tls(security) if parts.scheme == "https" else None, security.user)
+    return Client(parts.netloc, limit_s, _load_tls(security) if parts.scheme == "https" else None, security.user)
 
 
-def _tls(security: Security) -> Tls:
+def _load_tls(security: Security) -> Tls:
     if bool(security.cert) != bool(security.key):
         raise NotReachable("expected both --cert and --key, or neither")
-    tls = Tls(_content("--cacert", security.cacert), _content("--key", security.key), _content("--cert", security.cert))
+    tls = Tls(
+        _read_option_file("--cacert", security.cacert),
+        _read_option_file("--key", security.key),
+        _read_option_file("--cert", security.cert),
+    )
     # The context only validates the files: given a wrong one, gRPC would just say that it cannot connect.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
@@ -65,7 +69,7 @@ def _tls(security: Security) -> Tls:
     return tls
 
 
-def _content(option: str, path: str | None) -> bytes | None:
+def _read_option_file(option: str, path: str | None) -> bytes | None:
     try:
         return read_small(path, BYTES_MAX) if path else None
     except OSError as error:

@@ -23,13 +23,13 @@ from threading import Lock
 from typing import Any, BinaryIO
 
 from kubeproof.conformance.record.etcd.client import JSON, Client, Failed, Stream
-from kubeproof.conformance.record.etcd.server import Cluster, EtcdFailed, Member, running
+from kubeproof.conformance.record.etcd.server import Cluster, EtcdFailed, Member, run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import END, Traffic
 from kubeproof.conformance.run.run import Event, Header, RunWriter
-from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE, outcome
+from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE, classify_outcome
 from kubeproof.impl.etcd.requests import MoveLeaderRequest
 
-CLIENT_S = 2.0
+CLIENT_TIMEOUT_S = 2.0
 """How long a client waits for a response."""
 IDLE_S = 0.2
 """The time that a watcher waits before it requests progress."""
@@ -67,7 +67,7 @@ class Log:
 
 def record_run(binary: str, plan: Plan, file: BinaryIO) -> tuple[str, Mapping[str, int]]:
     """Write a Run. Returns the server's version, and the number of events of each action. Raises EtcdFailed."""
-    with running(binary, plan.members) as cluster:
+    with run_etcd_cluster(binary, plan.members) as cluster:
         options = {**asdict(plan), "server": cluster.version}
         log = Log(RunWriter(file, Header(system="etcd", source="kubeproof record etcd", options=options)))
         for member in cluster.members:
@@ -80,16 +80,16 @@ def record_run(binary: str, plan: Plan, file: BinaryIO) -> tuple[str, Mapping[st
         with ThreadPoolExecutor(plan.clients + len(watchers)) as threads:
             try:
                 watcher_threads = [threads.submit(watcher.run) for watcher in watchers]
-                client_threads = [threads.submit(_client, cluster, plan, number, log, stop) for number in range(plan.clients)]
-                _inject(cluster, plan, log, lambda: _all_done(client_threads))
+                client_threads = [threads.submit(_run_client, cluster, plan, number, log, stop) for number in range(plan.clients)]
+                _inject_faults(cluster, plan, log, lambda: _are_all_done(client_threads))
                 _catch_up(cluster, watchers)
             finally:
                 stop.set()
-        _all_done(watcher_threads)
+        _are_all_done(watcher_threads)
         return cluster.version, log.counts
 
 
-def _all_done(threads: list[Future[None]]) -> bool:
+def _are_all_done(threads: list[Future[None]]) -> bool:
     """Whether all threads have finished. Raises the exception of one that has failed."""
     for thread in threads:
         if thread.done():
@@ -100,7 +100,7 @@ def _all_done(threads: list[Future[None]]) -> bool:
 # ---- clients
 
 
-def _client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> None:
+def _run_client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> None:
     """Send this client's requests sequentially, and fail over to the next member whenever one does not respond."""
     actor = f"client-{number}"
     position = number
@@ -109,17 +109,17 @@ def _client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> 
     if number < remainder:
         count += 1
     with ExitStack() as closing:
-        clients = [closing.enter_context(member.client(CLIENT_S)) for member in cluster.members]
+        clients = [closing.enter_context(member.connect(CLIENT_TIMEOUT_S)) for member in cluster.members]
         has_responded = False
         for _ in range(count):
-            op, req = traffic.next()
-            while not (has_responded or _responds(clients[position % plan.members])):
+            op, req = traffic.generate_request()
+            while not (has_responded or _is_responsive(clients[position % plan.members])):
                 position += 1
                 if stop.wait(RETRY_S):
                     return
             member = position % plan.members
             log.write("invoke", actor, member=cluster.members[member].name, op=op, req=req)
-            result = outcome(clients[member].ask(op, req))
+            result = classify_outcome(clients[member].ask(op, req))
             log.write("return", actor, **result)
             traffic.learn(result.get("resp", {}))
             has_responded = "unknown" not in result
@@ -129,13 +129,13 @@ def _client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> 
                 return
 
 
-def _responds(client: Client) -> bool:
+def _is_responsive(client: Client) -> bool:
     """Probe a member without recording it.
 
     Requests to a member that is down would all be recorded with an unknown outcome, which makes a trace hard to check.
     """
     try:
-        client.status()
+        client.fetch_status()
     except Failed:
         return False
     return True
@@ -160,8 +160,8 @@ class Watcher:
     def run(self) -> None:
         """Watch until `stop` is set."""
         while not self._stop.is_set():
-            with suppress(Failed), self._member.client(CLIENT_S) as client, client.watch() as stream:
-                client.status()  # nothing is recorded while the member is down
+            with suppress(Failed), self._member.connect(CLIENT_TIMEOUT_S) as client, client.watch() as stream:
+                client.fetch_status()  # nothing is recorded while the member is down
                 self._watch(stream)
             self._stop.wait(RETRY_S)
 
@@ -187,7 +187,7 @@ class Watcher:
 
 def _catch_up(cluster: Cluster, watchers: list[Watcher]) -> None:
     """Wait until every watcher has received the last revision. Raises EtcdFailed."""
-    with cluster.members[0].client() as client:
+    with cluster.members[0].connect() as client:
         line = client.ask("Range", {"key": "\0"})
     if "resp" not in line:
         raise EtcdFailed(f"no last revision: {line['err']['msg']}")
@@ -203,15 +203,15 @@ def _catch_up(cluster: Cluster, watchers: list[Watcher]) -> None:
 # ---- faults
 
 
-def _inject(cluster: Cluster, plan: Plan, log: Log, done: Callable[[], bool]) -> None:
+def _inject_faults(cluster: Cluster, plan: Plan, log: Log, done: Callable[[], bool]) -> None:
     """Inject one fault at a time until the clients have finished. Raises EtcdFailed if a member exits by itself."""
     random = Random(plan.seed)
     pause_until = time.monotonic() + random.uniform(0.2, 0.8)
     while not done():
         for member in cluster.members:
-            if not member.runs:
-                log.write("panic", member.name, reason=member.last_words())
-                raise EtcdFailed(f"{member.name} has exited unexpectedly: {member.last_words()}")
+            if not member.is_running:
+                log.write("panic", member.name, reason=member.read_last_message())
+                raise EtcdFailed(f"{member.name} has exited unexpectedly: {member.read_last_message()}")
         if plan.faults and time.monotonic() > pause_until:
             FAULTS[random.choice(plan.faults)](cluster, random, log)
             pause_until = time.monotonic() + random.uniform(0.2, 0.8)
@@ -254,13 +254,13 @@ def _pause(cluster: Cluster, random: Random, log: Log) -> None:
 
 def _move_leader(cluster: Cluster, random: Random, log: Log) -> None:
     """Transfer leadership to another member, if there is one."""
-    leader = cluster.leader()
+    leader = cluster.find_leader()
     others = [member for member in cluster.members if member is not leader]
     if leader is None or not others:
         return
     successor = random.choice(others)
-    with suppress(Failed), successor.client() as successor_client, leader.client() as client:
-        client.call(MoveLeaderRequest(successor_client.status().member))
+    with suppress(Failed), successor.connect() as successor_client, leader.connect() as client:
+        client.call(MoveLeaderRequest(successor_client.fetch_status().member))
         log.write("move_leader", leader.name, to=successor.name)
 
 
@@ -277,14 +277,14 @@ FAULTS: dict[str, Callable[[Cluster, Random, Log], None]] = {
 
 def record_answers(binary: str, plan: Plan, file: BinaryIO) -> str:
     """Record one client's requests to one member, with the responses. Return the server's version. Raises EtcdFailed."""
-    with running(binary) as cluster, cluster.members[0].client() as client:
+    with run_etcd_cluster(binary) as cluster, cluster.members[0].connect() as client:
         meta = {"server": cluster.version, "seed": plan.seed, "operations": plan.operations}
         _write_line(file, {"meta": meta})
         traffic = Traffic(plan.seed, 0)
         for number in range(plan.operations):
-            line = client.ask(*traffic.next())
+            line = client.ask(*traffic.generate_request())
             if line.get("err", {}).get("code") == UNAVAILABLE:
-                raise EtcdFailed(f"request {number} got no response: {cluster.members[0].last_words()}")
+                raise EtcdFailed(f"request {number} got no response: {cluster.members[0].read_last_message()}")
             _write_line(file, {"i": number, **line})
             traffic.learn(line.get("resp", {}))
     return cluster.version

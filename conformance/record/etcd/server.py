@@ -1,7 +1,7 @@
 """Runs a throwaway cluster of real etcd processes on loopback, for recordings and tests.
 
-`running` starts the members on free ports, with their data in a temporary folder, and always removes both afterwards. Each
-`Member` can be killed, stopped, paused and restarted, to inject faults.
+`run_etcd_cluster` starts the members on free ports, with their data in a temporary folder, and always removes both
+afterwards. Each `Member` can be killed, stopped, paused and restarted, to inject faults.
 
 The processes do not inherit the caller's ETCD_* variables. Each of these is a server option, and ETCD_CONFIG_FILE overrides all
 other options, so the server could end up running on the caller's own data.
@@ -25,13 +25,13 @@ from pathlib import Path
 import urllib3
 
 from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
-from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.children import Watchdog
 from kubeproof.impl.store.requests import RangeRequest
 
 START_S = 30.0
 STOP_S = 20.0
-LONGEST_WORDS = 500
+MESSAGE_LENGTH_MAX = 500
 NOT_INSTALLED = "no etcd is installed: install Debian's etcd-server, or name a binary with --etcd"
 
 
@@ -50,32 +50,37 @@ class Member:
     process: subprocess.Popen[bytes] | None = None
     _watchdog: Watchdog | None = None
 
-    def client(self, limit_s: float = REQUEST_S) -> Client:
+    def connect(self, limit_s: float = REQUEST_S) -> Client:
         """Create a client for this member."""
         return Client(f"127.0.0.1:{self.client_port}", limit_s)
 
-    def metric(self, name: str) -> float:
+    def read_metric(self, name: str) -> float:
         """Return the value of a Prometheus metric, which must exist."""
         with urllib3.HTTPConnectionPool("127.0.0.1", self.client_port, timeout=REQUEST_S) as pool:
             lines = pool.request("GET", "/metrics").data.decode().splitlines()
         return float(next(line.split()[1] for line in lines if line.startswith(f"{name} ")))
 
     @property
-    def runs(self) -> bool:
+    def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
 
     def start(self) -> None:
         """Start the process on its data, without waiting until it responds."""
-        with self._log.open("ab") as log, uninterrupted():
+        with self._log.open("ab") as log, defer_signals():
             self.close()
             self.process = subprocess.Popen(
-                self.arguments, env=environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+                self.arguments,
+                env=make_etcd_environment(),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
             )
             self._watchdog = Watchdog(self.process.pid)
 
     def close(self) -> None:
         """Kill the process if it runs, even if it is paused, and end its watchdog."""
-        if self.runs:
+        if self.is_running:
             self.kill()
         if self._watchdog:
             self._watchdog.close()
@@ -85,13 +90,13 @@ class Member:
         """Wait until the member responds as part of a cluster with a leader. Raises EtcdFailed."""
         deadline = time.monotonic() + limit_s
         while time.monotonic() < deadline:
-            if not self.runs:
+            if not self.is_running:
                 break
-            with suppress(Failed), self.client() as client:
+            with suppress(Failed), self.connect() as client:
                 client.call(RangeRequest(b"\0"))  # a linearizable read
                 return
             time.sleep(0.02)
-        raise EtcdFailed(f"{self.name} is not healthy after {limit_s:g} s: {self.last_words()}")
+        raise EtcdFailed(f"{self.name} is not healthy after {limit_s:g} s: {self.read_last_message()}")
 
     def kill(self) -> None:
         """Send SIGKILL. The operating system keeps what was written and not synced."""
@@ -118,27 +123,27 @@ class Member:
         """Send SIGCONT."""
         self._signal(signal.SIGCONT)
 
-    def ends(self, limit_s: float) -> bool:
+    def wait_for_exit(self, limit_s: float) -> bool:
         """Wait for the process to exit by itself, and return whether it did so in time."""
         assert self.process is not None
         with suppress(subprocess.TimeoutExpired):
             self.process.wait(limit_s)
-        return not self.runs
+        return not self.is_running
 
     def _signal(self, number: int) -> None:
-        if self.process is None or not self.runs:
-            raise EtcdFailed(f"{self.name} has exited: {self.last_words()}")
+        if self.process is None or not self.is_running:
+            raise EtcdFailed(f"{self.name} has exited: {self.read_last_message()}")
         self.process.send_signal(number)
 
     @property
     def _log(self) -> Path:
         return self.folder / f"{self.name}.log"
 
-    def last_words(self) -> str:
+    def read_last_message(self) -> str:
         """Return the message of the member's panic, or else the last line of its log."""
         lines = self._log.read_text(errors="replace").splitlines() if self._log.exists() else []
         panics = [line for line in lines if line.startswith("panic: ")]
-        return _message((panics or lines or ["its log is empty"])[-1])[:LONGEST_WORDS]
+        return _extract_message((panics or lines or ["its log is empty"])[-1])[:MESSAGE_LENGTH_MAX]
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,12 +153,12 @@ class Cluster:
     members: tuple[Member, ...]
     version: str
 
-    def leader(self) -> Member | None:
+    def find_leader(self) -> Member | None:
         """Return the member that reports itself as leader, if there is one."""
         for member in self.members:
-            if member.runs:
-                with suppress(Failed), member.client() as client:
-                    status = client.status()
+            if member.is_running:
+                with suppress(Failed), member.connect() as client:
+                    status = client.fetch_status()
                     if status.leader == status.member:
                         return member
         return None
@@ -164,7 +169,7 @@ def find(binary: str | None) -> str | None:
     return shutil.which(binary or "etcd")
 
 
-def environment() -> dict[str, str]:
+def make_etcd_environment() -> dict[str, str]:
     """Return the caller's environment without the options of etcd and its tools, except ETCD_UNSUPPORTED_ARCH."""
     return {
         name: value
@@ -173,11 +178,11 @@ def environment() -> dict[str, str]:
     }
 
 
-def version_of(binary: str) -> str:
+def read_etcd_version(binary: str) -> str:
     """Return the version of a binary, such as 3.5.33. Raises EtcdFailed if it prints none."""
     command = [binary, "--version"]
     try:
-        done = subprocess.run(command, env=environment(), capture_output=True, text=True, timeout=STOP_S, check=False)
+        done = subprocess.run(command, env=make_etcd_environment(), capture_output=True, text=True, timeout=STOP_S, check=False)
     except (OSError, subprocess.TimeoutExpired) as problem:
         raise EtcdFailed(f"{binary} does not run: {problem}") from problem
     first = done.stdout.splitlines()[0] if done.stdout else ""
@@ -187,11 +192,11 @@ def version_of(binary: str) -> str:
 
 
 @contextmanager
-def running(binary: str, members: int = 1, more: Sequence[str] = ()) -> Iterator[Cluster]:
+def run_etcd_cluster(binary: str, members: int = 1, more: Sequence[str] = ()) -> Iterator[Cluster]:
     """Run a cluster of new members. At the end they are killed, and their data is removed. Raises EtcdFailed."""
-    version = version_of(binary)
+    version = read_etcd_version(binary)
     folder = Path(tempfile.mkdtemp(prefix="kubeproof-etcd-"))
-    cluster = Cluster(tuple(_members(binary, folder, members, more)), version)
+    cluster = Cluster(tuple(_configure_members(binary, folder, members, more)), version)
     try:
         for member in cluster.members:
             member.start()
@@ -199,14 +204,14 @@ def running(binary: str, members: int = 1, more: Sequence[str] = ()) -> Iterator
             member.wait_until_healthy()
         yield cluster
     finally:
-        with uninterrupted():
+        with defer_signals():
             for member in cluster.members:
                 member.close()
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def _members(binary: str, folder: Path, count: int, more: Sequence[str]) -> Iterator[Member]:
-    ports = free_ports(2 * count)
+def _configure_members(binary: str, folder: Path, count: int, more: Sequence[str]) -> Iterator[Member]:
+    ports = find_free_ports(2 * count)
     peers = {f"m{number + 1}": f"http://127.0.0.1:{ports[2 * number]}" for number in range(count)}
     for number, (name, peer) in enumerate(peers.items()):
         client = f"http://127.0.0.1:{ports[2 * number + 1]}"
@@ -224,7 +229,7 @@ def _members(binary: str, folder: Path, count: int, more: Sequence[str]) -> Iter
         yield Member(name, ports[2 * number + 1], folder, tuple(arguments))
 
 
-def _message(line: str) -> str:
+def _extract_message(line: str) -> str:
     """Return the message of a log line. Lines are JSON, except those of Go's runtime and of etcd 3.4."""
     try:
         return str(json.loads(line)["msg"])
@@ -232,7 +237,7 @@ def _message(line: str) -> str:
         return line
 
 
-def free_ports(count: int) -> list[int]:
+def find_free_ports(count: int) -> list[int]:
     """Find free ports of the loopback interface."""
     sockets = [socket.socket() for _ in range(count)]
     try:

@@ -21,9 +21,9 @@ from typing import BinaryIO
 
 from kubeproof.conformance.record.etcd.client import JSON, PERMISSION_DENIED, Client, Failed, Stream
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
-from kubeproof.conformance.record.etcd.record import CATCH_UP_S, CLIENT_S, IDLE_S, RETRY_S, Log, Plan
+from kubeproof.conformance.record.etcd.record import CATCH_UP_S, CLIENT_TIMEOUT_S, IDLE_S, RETRY_S, Log, Plan
 from kubeproof.conformance.run.run import Header, RunWriter
-from kubeproof.conformance.systems.etcd.recording import outcome
+from kubeproof.conformance.systems.etcd.recording import classify_outcome
 
 KEYS = 5
 PREFIX = "/kubeproof/"
@@ -42,7 +42,7 @@ class Requests:
         self._revision = 0
         self._count = 0
 
-    def next(self) -> tuple[str, JSON]:
+    def generate_request(self) -> tuple[str, JSON]:
         """Return the method and body of a read, or of a write that is conditional on the key's last known revision."""
         key = f"{self._prefix}{self._random.randrange(KEYS)}"
         kind = self._random.choices(("get", "list", "write", "delete"), (3, 2, 6, 2))[0]
@@ -51,7 +51,7 @@ class Requests:
         if kind == "list":
             limit = {"limit": self._random.randrange(1, KEYS)} if self._random.random() < 0.3 else {}
             past = {"revision": self._revision} if self._revision and self._random.random() < 0.2 else {}
-            return "Range", span(self._prefix) | limit | past
+            return "Range", make_prefix_range(self._prefix) | limit | past
         expected = self._known.get(key, 0)
         compare = {"target": "MOD", "key": key, "mod_revision": expected}
         self._count += 1
@@ -80,16 +80,16 @@ class Requests:
             self._known |= {kv["key"]: kv["mod_revision"] for kv in resp.get("kvs", ())}
 
 
-def span(prefix: str) -> JSON:
+def make_prefix_range(prefix: str) -> JSON:
     """Return the range of all keys under a prefix that ends with "/". In ASCII, "0" follows "/"."""
     return {"key": prefix, "range_end": f"{prefix[:-1]}0"}
 
 
 def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) -> Mapping[str, int]:
     """Write a Run. Returns the number of events of each action. Raises NotReachable."""
-    with connect(url, security, CLIENT_S) as endpoint:
+    with connect(url, security, CLIENT_TIMEOUT_S) as endpoint:
         prefix = f"{PREFIX}{token_hex(8)}/"
-        first = endpoint.ask("Range", span(prefix))
+        first = endpoint.ask("Range", make_prefix_range(prefix))
         if "err" in first:
             raise NotReachable(f"{url}: {first['err']['msg']}")
         revision = first["resp"]["header"]["revision"]
@@ -99,7 +99,7 @@ def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) ->
         with ThreadPoolExecutor(plan.clients + 1) as threads:
             watching = threads.submit(watcher.run)
             try:
-                clients = [threads.submit(_client, endpoint, plan, prefix, number, log) for number in range(plan.clients)]
+                clients = [threads.submit(_run_client, endpoint, plan, prefix, number, log) for number in range(plan.clients)]
                 for client in clients:
                     client.result()
                 watcher.catch_up()
@@ -110,16 +110,16 @@ def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) ->
         return log.counts
 
 
-def _client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log) -> None:
+def _run_client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log) -> None:
     actor = f"client-{number}"
     requests = Requests(prefix, plan.seed, number)
     count, remainder = divmod(plan.operations, plan.clients)
     if number < remainder:
         count += 1
     for _ in range(count):
-        op, req = requests.next()
+        op, req = requests.generate_request()
         log.write("invoke", actor, member=MEMBER, op=op, req=req)
-        result = outcome(endpoint.ask(op, req))
+        result = classify_outcome(endpoint.ask(op, req))
         log.write("return", actor, **result)
         if result.get("err", {}).get("code") == PERMISSION_DENIED:
             raise NotReachable(f"--user: {result['err']['msg']}: expected a role that may read and write the prefix {PREFIX}")
@@ -145,7 +145,7 @@ class Watcher:
             self._stopped.wait(RETRY_S)
 
     def _watch(self, stream: Stream) -> None:
-        req = {"create_request": {**span(self._prefix), "start_revision": self._next, "prev_kv": True}}
+        req = {"create_request": {**make_prefix_range(self._prefix), "start_revision": self._next, "prev_kv": True}}
         self._log.write("watch_request", "watcher-0", member=MEMBER, req=req)
         stream.send(req)
         while True:
@@ -163,7 +163,7 @@ class Watcher:
 
     def catch_up(self) -> None:
         """Wait until the watch has delivered the latest version of every existing key."""
-        found = self._endpoint.ask("Range", span(self._prefix)).get("resp", {})
+        found = self._endpoint.ask("Range", make_prefix_range(self._prefix)).get("resp", {})
         last = max((kv["mod_revision"] for kv in found.get("kvs", ())), default=0)
         deadline = time.monotonic() + CATCH_UP_S
         while self._next <= last and time.monotonic() < deadline:
@@ -176,7 +176,7 @@ class Watcher:
 
 def _remove(endpoint: Client, prefix: str) -> None:
     """Delete all keys with the prefix."""
-    for kv in endpoint.ask("Range", span(prefix)).get("resp", {}).get("kvs", ()):
+    for kv in endpoint.ask("Range", make_prefix_range(prefix)).get("resp", {}).get("kvs", ()):
         compare = {"target": "MOD", "key": kv["key"], "mod_revision": kv["mod_revision"]}
         delete = {"request_delete_range": {"key": kv["key"]}}
         endpoint.ask("Txn", {"compare": [compare], "success": [delete], "failure": [{"request_range": {"key": kv["key"]}}]})

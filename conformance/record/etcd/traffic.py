@@ -17,19 +17,19 @@ from random import Random
 from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.impl.store.versions import Version
 
-Asked = tuple[str, JSON]
+MethodAndRequest = tuple[str, JSON]
 
 END = "\0"
 KEYS = ("a", "b", "c", "d", "e", "aa", "ab")
 ODD_KEYS = ("\0", "\0\0", "a\0", "\xff", "\xff\xff")
-COMPARED = (
+COMPARE_TARGETS = (
     ("VERSION", "version"),
     ("CREATE", "create_revision"),
     ("MOD", "mod_revision"),
     ("VALUE", "value"),
     ("LEASE", "lease"),
 )
-SHORT_S = 10**6
+SAFE_TTL_S = 10**6
 """A lease with at least this TTL cannot expire during a recording."""
 
 
@@ -51,19 +51,19 @@ class Traffic:
         self.revision = 1
         self.leases: list[int] = []
         self._kinds: dict[str, tuple[int, Callable[[], JSON]]] = {
-            "Put": (30, self.put),
-            "DeleteRange": (8, self.delete),
-            "Range": (25, self.range_at),
-            "Txn": (20, lambda: self.txn(self.depth)),
-            "Compact": (2, self.compact),
-            "LeaseGrant": (4, self.grant),
-            "LeaseRevoke": (2, self.revoke),
-            "LeaseKeepAlive": (3, lambda: {"ID": self.lease()}),
-            "LeaseTimeToLive": (3, self.time_to_live),
+            "Put": (30, self.draw_put),
+            "DeleteRange": (8, self.draw_delete),
+            "Range": (25, self.draw_range_at_any_revision),
+            "Txn": (20, lambda: self.draw_txn(self.depth)),
+            "Compact": (2, self.draw_compaction),
+            "LeaseGrant": (4, self.make_grant),
+            "LeaseRevoke": (2, self.draw_revoke),
+            "LeaseKeepAlive": (3, lambda: {"ID": self.draw_lease()}),
+            "LeaseTimeToLive": (3, self.draw_time_to_live),
             "LeaseLeases": (1, dict),
         }
 
-    def next(self) -> Asked:
+    def generate_request(self) -> MethodAndRequest:
         """Return the next request with its method."""
         weights = [weight for weight, _ in self._kinds.values()]
         op = self.random.choices(list(self._kinds), weights)[0]
@@ -72,105 +72,111 @@ class Traffic:
     def learn(self, resp: JSON) -> None:
         """Remember the current revision and the lease that a response contains."""
         self.revision = max(self.revision, resp.get("header", {}).get("revision", 0))
-        if "ID" in resp and resp.get("TTL", 0) >= SHORT_S and resp["ID"] not in self.leases:
+        if "ID" in resp and resp.get("TTL", 0) >= SAFE_TTL_S and resp["ID"] not in self.leases:
             self.leases.append(resp["ID"])
 
     # parts of requests
 
-    def chance(self, percent: int) -> bool:
+    def draw_chance(self, percent: int) -> bool:
         return self.random.randrange(100) < percent
 
-    def key(self) -> str:
+    def draw_key(self) -> str:
         return self.random.choice(self.keys)
 
-    def value(self) -> str:
+    def make_unique_value(self) -> str:
         self._count += 1
         return f"{self._client}-{self._count}"
 
-    def lease(self) -> int:
+    def draw_lease(self) -> int:
         return self.random.choice(self.leases) if self.leases else 0
 
-    def span(self) -> JSON:
+    def draw_key_range(self) -> JSON:
         """Return a single key, a range of keys, or a range without an upper end."""
-        one, other = sorted((self.key(), self.key()))
+        one, other = sorted((self.draw_key(), self.draw_key()))
         ends = (None, None, other, END)
         end = self.random.choice(ends)
         return {"key": one} if end is None else {"key": one, "range_end": end}
 
-    def past(self) -> int:
+    def draw_past_revision(self) -> int:
         return max(1, self.revision - self.random.randrange(30))
 
     # requests
 
-    def put(self) -> JSON:
-        req: JSON = {"key": self.key(), "value": self.value()}
-        if self.chance(20) and (lease := self.lease()):
+    def draw_put(self) -> JSON:
+        req: JSON = {"key": self.draw_key(), "value": self.make_unique_value()}
+        if self.draw_chance(20) and (lease := self.draw_lease()):
             req["lease"] = lease
-        if self.chance(40):
+        if self.draw_chance(40):
             req["prev_kv"] = True
         return req
 
-    def delete(self) -> JSON:
-        req = self.span() if self.chance(30) else {"key": self.key()}
-        return req | {"prev_kv": True} if self.chance(50) else req
+    def draw_delete(self) -> JSON:
+        req = self.draw_key_range() if self.draw_chance(30) else {"key": self.draw_key()}
+        return req | {"prev_kv": True} if self.draw_chance(50) else req
 
-    def range_at(self) -> JSON:
+    def draw_range_at_any_revision(self) -> JSON:
         """Return a range request, which sometimes reads a past revision."""
-        return self.range() | ({"revision": self.past()} if self.chance(20) else {})
+        return self.draw_range() | ({"revision": self.draw_past_revision()} if self.draw_chance(20) else {})
 
-    def range(self) -> JSON:
-        req = self.span()
-        if self.chance(30):
+    def draw_range(self) -> JSON:
+        req = self.draw_key_range()
+        if self.draw_chance(30):
             req["limit"] = self.random.randrange(1, 5)
-        if self.chance(30):
+        if self.draw_chance(30):
             req["sort_order"] = self.random.choice(("ASCEND", "DESCEND"))
             req["sort_target"] = self.random.choice(("KEY", "VERSION", "CREATE", "MOD", "VALUE"))
-        if self.chance(10):
-            req[self.random.choice(("min", "max")) + self.random.choice(("_mod_revision", "_create_revision"))] = self.past()
+        if self.draw_chance(10):
+            req[self.random.choice(("min", "max")) + self.random.choice(("_mod_revision", "_create_revision"))] = (
+                self.draw_past_revision()
+            )
         for flag in ("keys_only", "count_only"):
-            if self.chance(10):
+            if self.draw_chance(10):
                 req[flag] = True
         return req
 
-    def compare(self) -> JSON:
-        target, field = self.random.choice(COMPARED)
-        operands = {"version": self.random.randrange(4), "value": f"{self._client}-{self._count}", "lease": self.lease()}
-        req: JSON = {"result": self.random.choice(("EQUAL", "GREATER", "LESS", "NOT_EQUAL")), "target": target, "key": self.key()}
-        return req | {field: operands.get(field, self.past())}
+    def draw_compare(self) -> JSON:
+        target, field = self.random.choice(COMPARE_TARGETS)
+        operands = {"version": self.random.randrange(4), "value": f"{self._client}-{self._count}", "lease": self.draw_lease()}
+        req: JSON = {
+            "result": self.random.choice(("EQUAL", "GREATER", "LESS", "NOT_EQUAL")),
+            "target": target,
+            "key": self.draw_key(),
+        }
+        return req | {field: operands.get(field, self.draw_past_revision())}
 
-    def operation(self, depth: int) -> JSON:
+    def draw_operation(self, depth: int) -> JSON:
         kind = self.random.choice(("request_put", "request_put", "request_range", "request_delete_range", "request_txn"))
         if kind == "request_put":
-            return {kind: self.put()}
+            return {kind: self.draw_put()}
         if kind == "request_range":
-            return {kind: self.range()}
+            return {kind: self.draw_range()}
         if kind == "request_delete_range":
-            return {kind: {"key": self.key()}}
-        return {kind: self.txn(depth - 1)} if depth else {"request_range": {"key": self.key()}}
+            return {kind: {"key": self.draw_key()}}
+        return {kind: self.draw_txn(depth - 1)} if depth else {"request_range": {"key": self.draw_key()}}
 
-    def txn(self, depth: int) -> JSON:
+    def draw_txn(self, depth: int) -> JSON:
         return {
-            "compare": [self.compare() for _ in range(self.random.randrange(3))],
-            "success": [self.operation(depth) for _ in range(self.random.randrange(4))],
-            "failure": [self.operation(depth) for _ in range(self.random.randrange(3))],
+            "compare": [self.draw_compare() for _ in range(self.random.randrange(3))],
+            "success": [self.draw_operation(depth) for _ in range(self.random.randrange(4))],
+            "failure": [self.draw_operation(depth) for _ in range(self.random.randrange(3))],
         }
 
-    def compact(self) -> JSON:
+    def draw_compaction(self) -> JSON:
         return {"revision": max(1, self.revision - self.random.randrange(20)), "physical": True}
 
-    def grant(self) -> JSON:
+    def make_grant(self) -> JSON:
         """Return a lease grant with an id, so that a retry after a lost response has no effect. TTLs lie far apart."""
         self._count += 1
-        return {"TTL": SHORT_S + 10_000 * self._count, "ID": 1_000_000 * (self._client + 1) + self._count}
+        return {"TTL": SAFE_TTL_S + 10_000 * self._count, "ID": 1_000_000 * (self._client + 1) + self._count}
 
-    def revoke(self) -> JSON:
-        lease = self.lease()
+    def draw_revoke(self) -> JSON:
+        lease = self.draw_lease()
         if lease in self.leases:
             self.leases.remove(lease)
         return {"ID": lease}
 
-    def time_to_live(self) -> JSON:
-        return {"ID": self.lease(), "keys": True}
+    def draw_time_to_live(self) -> JSON:
+        return {"ID": self.draw_lease(), "keys": True}
 
 
 class OddTraffic(Traffic):
@@ -184,86 +190,86 @@ class OddTraffic(Traffic):
         self._version = version
         self._granted_short: list[int] = []
 
-    def next(self) -> Asked:
+    def generate_request(self) -> MethodAndRequest:
         if self._granted_short:
             return "LeaseRevoke", {"ID": self._granted_short.pop()}
-        return super().next()
+        return super().generate_request()
 
     def learn(self, resp: JSON) -> None:
         super().learn(resp)
-        if "ID" in resp and 0 < resp.get("TTL", 0) < SHORT_S:
+        if "ID" in resp and 0 < resp.get("TTL", 0) < SAFE_TTL_S:
             self._granted_short.append(resp["ID"])
 
-    def key(self) -> str:
-        return "" if self.chance(1) else super().key()
+    def draw_key(self) -> str:
+        return "" if self.draw_chance(1) else super().draw_key()
 
-    def span(self) -> JSON:
-        req = super().span()
-        return req | {"range_end": self.key()} if self.chance(10) else req  # may lie before the key
+    def draw_key_range(self) -> JSON:
+        req = super().draw_key_range()
+        return req | {"range_end": self.draw_key()} if self.draw_chance(10) else req  # may lie before the key
 
-    def lease(self) -> int:
-        return self.random.choice((0, 1, -1, 2**63 - 1)) if self.chance(10) else super().lease()
+    def draw_lease(self) -> int:
+        return self.random.choice((0, 1, -1, 2**63 - 1)) if self.draw_chance(10) else super().draw_lease()
 
-    def past(self) -> int:
-        return self.random.choice((-1, 0, self.revision + 1, 2**62)) if self.chance(10) else super().past()
+    def draw_past_revision(self) -> int:
+        return self.random.choice((-1, 0, self.revision + 1, 2**62)) if self.draw_chance(10) else super().draw_past_revision()
 
-    def put(self) -> JSON:
-        req = super().put()
-        if self.chance(2):
+    def draw_put(self) -> JSON:
+        req = super().draw_put()
+        if self.draw_chance(2):
             req["value"] = "x" * self.random.choice((3000, 5000))
         for flag, field in (("ignore_value", "value"), ("ignore_lease", "lease")):
-            if self.chance(10):
+            if self.draw_chance(10):
                 req[flag] = True
-                if self.chance(80):
+                if self.draw_chance(80):
                     req.pop(field, None)
         return req
 
-    def range(self) -> JSON:
-        req = super().range()
-        if self.chance(10):
-            req["revision"] = self.past()
-        if self.chance(5):
+    def draw_range(self) -> JSON:
+        req = super().draw_range()
+        if self.draw_chance(10):
+            req["revision"] = self.draw_past_revision()
+        if self.draw_chance(5):
             req["limit"] = self.random.choice((-1, 0, 2**63 - 1))
-        if self.chance(4):
+        if self.draw_chance(4):
             req["sort_order"] = self.random.choice((-1, 3, 7))
-        if self.chance(4) and self._version >= Version.V3_6:  # the others panic (etcd#13554)
+        if self.draw_chance(4) and self._version >= Version.V3_6:  # the others panic (etcd#13554)
             req["sort_target"] = self.random.choice((-1, 5, 9))
         return req
 
-    def compare(self) -> JSON:
-        req = super().compare()
-        if self.chance(20):
-            req["range_end"] = self.random.choice((END, self.key()))
-        if self.chance(5):
+    def draw_compare(self) -> JSON:
+        req = super().draw_compare()
+        if self.draw_chance(20):
+            req["range_end"] = self.random.choice((END, self.draw_key()))
+        if self.draw_chance(5):
             req["result"] = self.random.choice((-1, 4))
-        if self.chance(5):
+        if self.draw_chance(5):
             req["target"] = self.random.choice((-1, 5, "MOD"))
-        if self.chance(5):
+        if self.draw_chance(5):
             req.pop(self.random.choice(("result", "target", "key")), None)
         return req
 
-    def operation(self, depth: int) -> JSON:
-        if self.chance(1):
+    def draw_operation(self, depth: int) -> JSON:
+        if self.draw_chance(1):
             return {}
-        if self.chance(5):
-            return {"request_delete_range": self.span()}
-        return super().operation(depth)
+        if self.draw_chance(5):
+            return {"request_delete_range": self.draw_key_range()}
+        return super().draw_operation(depth)
 
-    def txn(self, depth: int) -> JSON:
-        req = super().txn(depth)
-        if self.chance(1):
+    def draw_txn(self, depth: int) -> JSON:
+        req = super().draw_txn(depth)
+        if self.draw_chance(1):
             many = self.random.choice((63, 128, 129))
-            req["success"] = [{"request_range": {"key": super(OddTraffic, self).key()}} for _ in range(many)]
+            req["success"] = [{"request_range": {"key": super(OddTraffic, self).draw_key()}} for _ in range(many)]
         return req
 
-    def compact(self) -> JSON:
-        req = super().compact()
-        return req | {"revision": self.random.choice((-1, 0, self.revision, self.revision + 1))} if self.chance(30) else req
+    def draw_compaction(self) -> JSON:
+        req = super().draw_compaction()
+        return req | {"revision": self.random.choice((-1, 0, self.revision, self.revision + 1))} if self.draw_chance(30) else req
 
-    def grant(self) -> JSON:
-        req = super().grant()
-        if self.chance(20):
+    def make_grant(self) -> JSON:
+        req = super().make_grant()
+        if self.draw_chance(20):
             req["TTL"] = self.random.choice((-1, 0, 1, 9_000_000_000, 9_000_000_001))
-        if self.chance(30):
-            req["ID"] = self.random.choice((0, -req["ID"], self.lease()))
+        if self.draw_chance(30):
+            req["ID"] = self.random.choice((0, -req["ID"], self.draw_lease()))
         return req

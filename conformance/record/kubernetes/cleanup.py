@@ -11,13 +11,13 @@ import json
 import time
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.record.kubernetes.client import Answer, Client
+from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
 from kubeproof.conformance.run.verdict import InvalidInput
 
 JSON = {"Accept": "application/json", "Content-Type": "application/json"}
 MERGE = JSON | {"Content-Type": "application/merge-patch+json"}
 NAMESPACES = "/api/v1/namespaces"
-PATIENCE_S = 60.0
+NAMESPACE_DELETION_TIMEOUT_S = 60.0
 """How long the server's controllers may take to delete a namespace."""
 CONTROLLER_S = 3.0
 """If no namespace controller has reacted within this time, the server is assumed to have none."""
@@ -67,28 +67,28 @@ class Cleanup:
         """Delete an object, removing its finalizers if necessary. Return whether that succeeded."""
         preconditions = {"preconditions": {"uid": created.uid}, "gracePeriodSeconds": 0, "propagationPolicy": "Background"}
         self._send("DELETE", created.path, preconditions)
-        if self._is_there(created):
+        if self._exists(created):
             self._send("PATCH", created.path, {"metadata": {"uid": created.uid, "finalizers": None}})
-        return not self._is_there(created)
+        return not self._exists(created)
 
     def _delete_namespace(self, created: Created) -> bool:
         """Delete a namespace, and finish the deletion where the server has no controller for that."""
         self._send("DELETE", created.path, {"preconditions": {"uid": created.uid}})
         started = time.monotonic()
-        while self._is_there(created):
+        while self._exists(created):
             waited = time.monotonic() - started
             namespace = self._send("GET", created.path).body
             if waited > CONTROLLER_S and not namespace.get("status", {}).get("conditions"):
                 self._send("PUT", f"{created.path}/finalize", namespace | {"spec": {"finalizers": []}})
-            if waited > PATIENCE_S:
+            if waited > NAMESPACE_DELETION_TIMEOUT_S:
                 return False
             time.sleep(POLL_S)
         return True
 
-    def _is_there(self, created: Created) -> bool:
+    def _exists(self, created: Created) -> bool:
         found = self._send("GET", created.path)
         return found.code == 200 and found.body["metadata"]["uid"] == created.uid
 
-    def _send(self, method: str, path: str, body: Any = None) -> Answer:
+    def _send(self, method: str, path: str, body: Any = None) -> HttpResponse:
         headers = MERGE if method == "PATCH" else JSON
         return self._client.send(method, path, headers, None if body is None else json.dumps(body).encode())

@@ -35,7 +35,7 @@ QUIET_S = 0.6
 UNAUTHORIZED = 401
 
 
-class Answer(NamedTuple):
+class HttpResponse(NamedTuple):
     """The HTTP status, the JSON value or text in the body, and the texts of Warning headers."""
 
     code: int
@@ -49,8 +49,8 @@ class Client:
     def __init__(self, access: Access, read: Callable[[str], str] = str) -> None:
         self._access = access
         self._read = read
-        self._settings = access.settings()
-        self._pools = _pools(self._settings)
+        self._settings = access.get_settings()
+        self._pools = _create_pools(self._settings)
         self._response: BaseHTTPResponse | None = None
         self._last = 0.0
 
@@ -67,7 +67,7 @@ class Client:
             with suppress(OSError, ValueError, RuntimeError):  # it has just ended
                 response.shutdown()
 
-    def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None) -> Answer:
+    def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None) -> HttpResponse:
         """Send a request. For a watch, the body of the response is the list of its events. Raises InvalidInput."""
         with self.request(method, path, headers, body) as response:
             text = self._read(response.read().decode("utf-8", "replace"))
@@ -75,14 +75,14 @@ class Client:
             quoted = [header.partition('"')[2][:-1] for header in response.headers.getlist("Warning")]
             notes = tuple(re.sub(r"\\(.)", r"\1", warning) for warning in quoted)
             if response.status == 200 and re.search(r"[?&]watch=(1|true)\b", path):
-                return Answer(200, [json.loads(line) for line in text.splitlines()], notes)
+                return HttpResponse(200, [json.loads(line) for line in text.splitlines()], notes)
             is_json = "json" in response.headers.get("Content-Type", "")
-            return Answer(response.status, json.loads(text) if is_json and text else text or None, notes)
+            return HttpResponse(response.status, json.loads(text) if is_json and text else text or None, notes)
 
     def watch(self, path: str, headers: Mapping[str, str]) -> Watch:
         """Open a watch on a connection of its own. Raises InvalidInput."""
         client = Client(self._access)
-        with client._failures(f"GET {path}"):
+        with client._report_failures(f"GET {path}"):
             return Watch(client, client._open("GET", path, headers, None), self._read)
 
     @contextmanager
@@ -90,7 +90,7 @@ class Client:
         self, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None
     ) -> Iterator[BaseHTTPResponse]:
         """Send a request, whose response is read in the block. Raises InvalidInput if the connection or the JSON breaks."""
-        with self._failures(f"{method} {path}"):
+        with self._report_failures(f"{method} {path}"):
             response = self._open(method, path, headers, body)
             try:
                 yield response
@@ -99,18 +99,18 @@ class Client:
                 self._last = time.monotonic()
 
     def _open(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None) -> BaseHTTPResponse:
-        response = self._sent(self._access.settings(), method, path, headers, body)
+        response = self._send_once(self._access.get_settings(), method, path, headers, body)
         if response.status == UNAUTHORIZED and "Authorization" not in headers:  # a token may have been rotated
             response.close()
-            response = self._sent(self._access.settings(rejected=self._settings), method, path, headers, body)
+            response = self._send_once(self._access.get_settings(rejected=self._settings), method, path, headers, body)
         return response
 
-    def _sent(
+    def _send_once(
         self, settings: Settings, method: str, path: str, headers: Mapping[str, str], body: bytes | None
     ) -> BaseHTTPResponse:
         if settings is not self._settings or time.monotonic() - self._last > IDLE_S:
             self.close()
-            self._pools = _pools(settings)
+            self._pools = _create_pools(settings)
             self._settings = settings
         all_headers = HTTPHeaderDict([("User-Agent", "kubeproof"), *settings.headers])
         all_headers.update(headers)
@@ -124,15 +124,15 @@ class Client:
         return self._response
 
     @contextmanager
-    def _failures(self, request: str) -> Iterator[None]:
+    def _report_failures(self, request: str) -> Iterator[None]:
         try:
             yield
         except (OSError, HTTPError, ValueError, RecursionError) as problem:
             self.close()
-            raise InvalidInput(self._access.url, None, f"no response to {request}: {_reason(problem)}") from None
+            raise InvalidInput(self._access.url, None, f"no response to {request}: {_describe_root_cause(problem)}") from None
 
 
-def _pools(settings: Settings) -> PoolManager:
+def _create_pools(settings: Settings) -> PoolManager:
     """Create the connection pools, direct or through a proxy. They neither retry nor follow redirects."""
     options: dict[str, Any] = {"timeout": TIMEOUT, "retries": False}
     if settings.tls is not None:
@@ -149,7 +149,7 @@ def _pools(settings: Settings) -> PoolManager:
     return ProxyManager(settings.proxy, proxy_headers=headers, proxy_ssl_context=settings.proxy_tls, **options)
 
 
-def _reason(problem: BaseException) -> str:
+def _describe_root_cause(problem: BaseException) -> str:
     """Describe the innermost cause of an error. The messages of urllib3's own errors are about its internal objects."""
     while cause := problem.__cause__ or next((argument for argument in problem.args if isinstance(argument, Exception)), None):
         problem = cause
@@ -158,7 +158,7 @@ def _reason(problem: BaseException) -> str:
     return getattr(problem, "strerror", None) or str(problem) or type(problem).__name__
 
 
-def lines_of(response: BaseHTTPResponse) -> Iterator[bytes]:
+def stream_lines(response: BaseHTTPResponse) -> Iterator[bytes]:
     """Yield the complete lines of a response as they arrive."""
     partial_line: list[bytes] = []
     while chunk := response.read1(1 << 16):
@@ -185,7 +185,7 @@ class Watch(Thread):
     def run(self) -> None:
         """Read events until the connection is closed."""
         with suppress(OSError, HTTPError, ValueError):
-            for line in lines_of(self._response):
+            for line in stream_lines(self._response):
                 self._events.append(json.loads(self._read(line.decode())))
                 self._last = time.monotonic()
 

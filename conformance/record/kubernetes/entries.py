@@ -16,7 +16,7 @@ import yaml
 from msgspec import Struct
 
 from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.ndjson import explain_validation_error
 
 BYTES_MAX = 4 << 20
 PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
@@ -156,7 +156,7 @@ class Kubeconfig:
         try:
             return msgspec.convert(fields, struct)
         except msgspec.ValidationError as error:
-            raise ValueError(f"{section} {name}: {explained(str(error), struct)}") from None
+            raise ValueError(f"{section} {name}: {explain_validation_error(str(error), struct)}") from None
 
 
 def _drop_empty(fields: dict[str, Any]) -> dict[str, Any]:

@@ -24,7 +24,7 @@ from kubeproof.conformance.record.kubernetes.credentials import load_credentials
 from kubeproof.conformance.record.kubernetes.entries import Cluster, Kubeconfig, User
 from kubeproof.conformance.record.kubernetes.proxies import choose_proxy
 from kubeproof.conformance.record.kubernetes.tls import create_context
-from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 
 OPTION = "--kubeconfig"
@@ -53,13 +53,13 @@ class Access:
         self._source = source
         self._load = load
         self._lock = Lock()  # all streams are rejected at once, and a plugin may ask the user to log in
-        with _reported(source):
+        with _report_config_errors(source):
             self._settings = load()
         self.url = self._settings.url
 
-    def settings(self, rejected: Settings | None = None) -> Settings:
+    def get_settings(self, rejected: Settings | None = None) -> Settings:
         """Return the current settings. Pass those that the server has `rejected` to reload them. Raises InvalidInput."""
-        with self._lock, _reported(self._source):
+        with self._lock, _report_config_errors(self._source):
             expires = self._settings.expires
             if self._settings is rejected or (expires is not None and expires <= datetime.now(UTC)):
                 self._settings = self._load()
@@ -81,13 +81,13 @@ def read_kubeconfig(path: str | None, context: str | None = None) -> Access:
     source = os.pathsep.join(paths)
     config = Kubeconfig()
     for file in paths:
-        with _reported(file):
+        with _report_config_errors(file):
             config.merge(file)
     if not (name := context or config.current_context):
         raise InvalidInput(OPTION, None, f"{source}: there is no current context: name one with --context")
     if name not in config.contexts:
-        raise InvalidInput("--context" if context else OPTION, None, f"{source}: {unknown_value(name, config.contexts)}")
-    with _reported(source):
+        raise InvalidInput("--context" if context else OPTION, None, f"{source}: {explain_unknown_value(name, config.contexts)}")
+    with _report_config_errors(source):
         cluster, user = config.resolve(name)
     return Access(name, source, partial(_load_settings, cluster, user))
 
@@ -148,7 +148,7 @@ def _is_url(text: str, schemes: Sequence[str]) -> bool:
 
 
 @contextmanager
-def _reported(source: str) -> Iterator[None]:
+def _report_config_errors(source: str) -> Iterator[None]:
     """Convert any exception that a malformed kubeconfig causes into a one-line InvalidInput."""
     try:
         yield

@@ -20,7 +20,7 @@ from kubeproof.impl.apiserver.metadata import GENERATED
 Object = dict[str, Any]
 
 UID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-ASKED_UID = "00000000-"
+CLIENT_UID_PREFIX = "00000000-"
 """UIDs with this prefix come from requests, not from the server."""
 ADDRESS = re.compile(r"\d+\.\d+\.[1-9]\d*\.\d+")
 """A cluster IP that a server may allocate. It reserves the lower addresses for explicit requests."""
@@ -41,45 +41,47 @@ class Numbering:
 
     def __init__(self, responses: Sequence[Any], requests_text: str) -> None:
         self._asked = requests_text
-        self._versions = sorted({version for response in responses for version in _versions(response)})
+        self._versions = sorted({version for response in responses for version in _find_versions(response)})
         self._numbers: dict[str, dict[str, str]] = {}
         self._names: dict[str, str] = {}
-        self._addresses = {address for response in responses for address in _addresses(response) if address not in requests_text}
+        self._addresses = {
+            address for response in responses for address in _find_cluster_ips(response) if address not in requests_text
+        }
 
-    def of(self, value: Any, *, is_state: bool = False) -> Any:
+    def substitute(self, value: Any, *, is_state: bool = False) -> Any:
         """Return a response, or a part of one, with placeholders. `is_state` says whether its version is that of a state."""
         if isinstance(value, dict):
-            return self._object(value, is_state=is_state or _is_collection(value))
+            return self._substitute_object(value, is_state=is_state or _is_collection(value))
         if isinstance(value, list):
-            return [self.of(item) for item in value]
-        return self._text(value) if isinstance(value, str) else value
+            return [self.substitute(item) for item in value]
+        return self._substitute_text(value) if isinstance(value, str) else value
 
-    def _object(self, value: Object, *, is_state: bool) -> Object:
+    def _substitute_object(self, value: Object, *, is_state: bool) -> Object:
         if isinstance(metadata := value.get("metadata"), dict):
             self._note_name(metadata)
         result: Object = {}
         for name in sorted(value):
             child = value[name]
             if name == "metadata" and isinstance(child, dict):
-                result[name] = self.of(child, is_state=is_state)
+                result[name] = self.substitute(child, is_state=is_state)
             elif name == "resourceVersion" and isinstance(child, str):
-                result[name] = self._version(child, is_state=is_state)
+                result[name] = self._substitute_version(child, is_state=is_state)
             elif name == "object" and value.get("type") == "BOOKMARK":
-                result[name] = self.of(child, is_state=True)
+                result[name] = self.substitute(child, is_state=True)
             elif name in ("nodePort", "healthCheckNodePort") and self._is_chosen_port(child):
-                result[name] = self._number("port", str(child))
+                result[name] = self._assign_placeholder("port", str(child))
             else:
-                result[name] = self.of(child)
+                result[name] = self.substitute(child)
         return result
 
     def _is_chosen_port(self, value: Any) -> bool:
         return isinstance(value, int) and value <= NODE_PORT_MAX and str(value) not in self._asked
 
-    def _number(self, sort: str, choice: str) -> str:
+    def _assign_placeholder(self, sort: str, choice: str) -> str:
         known = self._numbers.setdefault(sort, {})
         return known.setdefault(choice, f"<{sort} {len(known) + 1}>")
 
-    def _version(self, text: str, *, is_state: bool) -> str:
+    def _substitute_version(self, text: str, *, is_state: bool) -> str:
         if not text.isdigit():
             return text
         count = bisect_right(self._versions, int(text))
@@ -87,21 +89,25 @@ class Numbering:
             return f"v{count}+"
         return f"v{count}" if count and self._versions[count - 1] == int(text) else text
 
-    def _text(self, text: str) -> str:
+    def _substitute_text(self, text: str) -> str:
         if text in self._names:
             return self._names[text]
         if text in self._addresses:
-            return self._number("ip", text)
-        text = NODE_PORT.sub(lambda found: found[0] if found[0] in self._asked else self._number("port", found[0]), text)
-        text = VOLUME.sub(lambda found: found[1] + self._number("suffix", found[2]), text)
-        return UID.sub(lambda found: found[0] if found[0].startswith(ASKED_UID) else self._number("uid", found[0]), text)
+            return self._assign_placeholder("ip", text)
+        text = NODE_PORT.sub(
+            lambda found: found[0] if found[0] in self._asked else self._assign_placeholder("port", found[0]), text
+        )
+        text = VOLUME.sub(lambda found: found[1] + self._assign_placeholder("suffix", found[2]), text)
+        return UID.sub(
+            lambda found: found[0] if found[0].startswith(CLIENT_UID_PREFIX) else self._assign_placeholder("uid", found[0]), text
+        )
 
     def _note_name(self, metadata: Object) -> None:
         """Assign a placeholder to the name, if the server has derived it from `generateName`."""
         prefix = str(metadata.get("generateName") or "")[:PREFIX_MAX]
         name = str(metadata.get("name") or "")
         if prefix and name not in self._names and re.fullmatch(f"{re.escape(prefix)}[{GENERATED}]{{5}}", name):
-            self._names[name] = prefix + self._number("suffix", name.removeprefix(prefix))
+            self._names[name] = prefix + self._assign_placeholder("suffix", name.removeprefix(prefix))
 
 
 def _is_collection(value: Object) -> bool:
@@ -111,7 +117,7 @@ def _is_collection(value: Object) -> bool:
     return "items" in value or value.get("kind") == "Table" or str(value.get("kind", "")).endswith("List")
 
 
-def _parts(value: Any) -> Iterator[Object]:
+def _walk_objects(value: Any) -> Iterator[Object]:
     """Yield all JSON objects in a value, outermost first, except lists, tables and the objects of bookmarks."""
     if isinstance(value, dict):
         if not _is_collection(value):
@@ -119,23 +125,23 @@ def _parts(value: Any) -> Iterator[Object]:
         if value.get("type") == "BOOKMARK" and "object" in value:
             return
         for child in value.values():
-            yield from _parts(child)
+            yield from _walk_objects(child)
     elif isinstance(value, list):
         for item in value:
-            yield from _parts(item)
+            yield from _walk_objects(item)
 
 
-def _versions(value: Any) -> Iterator[int]:
+def _find_versions(value: Any) -> Iterator[int]:
     """Yield the resource versions of all objects in a value."""
-    for part in _parts(value):
+    for part in _walk_objects(value):
         metadata = part.get("metadata")
         if isinstance(metadata, dict) and str(metadata.get("resourceVersion", "")).isdigit():
             yield int(metadata["resourceVersion"])
 
 
-def _addresses(value: Any) -> Iterator[str]:
+def _find_cluster_ips(value: Any) -> Iterator[str]:
     """Yield the cluster IPs of Services that the server may have allocated."""
-    for part in _parts(value):
+    for part in _walk_objects(value):
         candidates = [part.get("clusterIP")]
         if isinstance(part.get("clusterIPs"), list):
             candidates += part["clusterIPs"]

@@ -17,16 +17,16 @@ from random import SystemRandom
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
-from kubeproof.conformance.record.interruption import ended_by_signals, uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals, interrupt_on_signals
 from kubeproof.conformance.record.kubernetes.cleanup import Cleanup
-from kubeproof.conformance.record.kubernetes.client import Answer, Client, Watch
+from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse, Watch
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
-from kubeproof.conformance.record.kubernetes.story import Line, Story, read_story
+from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, read_request_script
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normalize_response
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
 
 EVERYDAY = str(Path(__file__).with_name("everyday.ndjson"))
 """The built-in request script. Its responses do not depend on controllers."""
@@ -40,36 +40,36 @@ CATCH_UP_S = 0.3
 """The time that such a cache may be behind."""
 
 
-class Recorded(NamedTuple):
+class RecordingSummary(NamedTuple):
     """The address of the server, and the number of requests."""
 
     server: str
     requests: int
 
 
-def record(kubeconfig: str, path: str, out: str, context: str | None = None) -> Recorded:
+def record(kubeconfig: str, path: str, out: str, context: str | None = None) -> RecordingSummary:
     """Send the script at `path` to a kubeconfig's server, and write the responses to `out`. Raises InvalidInput."""
-    script = read_story(path)
+    script = read_request_script(path)
     access = read_kubeconfig(kubeconfig, context)
     # The name has the same length as the script's, because some responses depend on lengths.
     name = "".join(SystemRandom().choices(LETTERS, k=len(script.namespace)))
     try:
-        with ended_by_signals(), open_output(out) as file:
-            player = Player(access, script.namespace, name)
+        with interrupt_on_signals(), open_output(out) as file:
+            player = ScriptRunner(access, script.namespace, name)
             try:
                 version = player.client.send("GET", "/version", {"Accept": JSON}).body
                 for line in script.lines:
-                    player.play(path, line)
-                file.write(_recording(script, version, player))
+                    player.replay(path, line)
+                file.write(_encode_recording(script, version, player))
             finally:
-                with uninterrupted():
+                with defer_signals():
                     player.end()
     except CannotBeWritten as problem:
         raise InvalidInput("--out", None, str(problem)) from None
-    return Recorded(access.url, len(script.lines))
+    return RecordingSummary(access.url, len(script.lines))
 
 
-class Player:
+class ScriptRunner:
     """Sends requests with `name` substituted for the script's namespace, and reverses that in the responses."""
 
     def __init__(self, access: Access, namespace: str, name: str) -> None:
@@ -77,21 +77,21 @@ class Player:
         self._server = access.url
         self._namespace = namespace
         self._name = name
-        self.answers: dict[int, Answer] = {}
+        self.answers: dict[int, HttpResponse] = {}
         self._cleanup = Cleanup(Client(access))
         self._watches: dict[str, Watch] = {}
 
-    def play(self, path: str, line: Line) -> None:
+    def replay(self, path: str, line: Line) -> None:
         """Send a request, or close a watch. Raises InvalidInput."""
         if line.step.close:
             if line.step.close not in self._watches:
                 raise InvalidInput(path, line.number, f"close: expected an open watch, got {line.step.close!r}")
-            self.answers[line.step.i] = Answer(200, self._watches.pop(line.step.close).end())
+            self.answers[line.step.i] = HttpResponse(200, self._watches.pop(line.step.close).end())
             return
         try:
             bodies = {number: response.body for number, response in self.answers.items()}
-            request = filled([line.step.path, line.step.headers, line.step.body], bodies)
-        except NothingThere as problem:
+            request = resolve_references([line.step.path, line.step.headers, line.step.body], bodies)
+        except UnresolvedReference as problem:
             raise InvalidInput(path, line.number, f"cannot be recorded: {problem}") from None
         self.answers[line.step.i] = self._send(line, *request)
 
@@ -103,7 +103,7 @@ class Player:
         if left := self._cleanup.run():
             raise InvalidInput(self._server, None, f"could not delete {', '.join(left)}")
 
-    def _send(self, line: Line, path: str, headers: dict[str, str], body: Any) -> Answer:
+    def _send(self, line: Line, path: str, headers: dict[str, str], body: Any) -> HttpResponse:
         method = line.step.method
         if body is None:
             text = ""
@@ -120,23 +120,23 @@ class Player:
         text = text.replace(self._namespace, self._name)
         if line.step.open_:
             watch = self._watches[line.step.open_] = self.client.watch(path, headers)
-            return Answer(watch.code)
+            return HttpResponse(watch.code)
         response = self.client.send(method, path, headers, text.encode() if text else None)
         self._note_created(method, path, response)
         if method not in ("GET", "HEAD") and FOR_ADMISSION.search(path):
             time.sleep(CATCH_UP_S)
         return response
 
-    def _note_created(self, method: str, path: str, response: Answer) -> None:
+    def _note_created(self, method: str, path: str, response: HttpResponse) -> None:
         metadata = response.body.get("metadata") if isinstance(response.body, dict) else None
         if response.code == 201 and isinstance(metadata, dict) and metadata.get("uid"):
             name = f"/{quote(metadata['name'].replace(self._namespace, self._name))}" if method == "POST" else ""
             self._cleanup.note(path.partition("?")[0].rstrip("/") + name, metadata["uid"])
 
 
-def _recording(script: Story, version: Any, player: Player) -> bytes:
+def _encode_recording(script: RequestScript, version: Any, player: ScriptRunner) -> bytes:
     """Return the NDJSON of the recording: a header, then each request with its normalized response."""
-    responses = [normal_form(player.answers[line.step.i].body) for line in script.lines]
+    responses = [normalize_response(player.answers[line.step.i].body) for line in script.lines]
     numbering = Numbering(responses, "\n".join(json.dumps(line.shown) for line in script.lines))
     kubernetes = version.get("gitVersion", "") if isinstance(version, dict) else ""
     lines: list[dict[str, Any]] = [script.header | {"kubernetes": kubernetes, "requests": len(responses)}]
@@ -144,5 +144,5 @@ def _recording(script: Story, version: Any, player: Player) -> bytes:
         code, body, warnings = player.answers[line.step.i]
         message = body.get("message") if isinstance(body, dict) and body.get("kind") == "Status" else None
         messages = {name: text for name, text in (("message", message), ("warnings", warnings)) if text}
-        lines.append(line.shown | {"code": code, "answer": numbering.of(response)} | messages)
+        lines.append(line.shown | {"code": code, "answer": numbering.substitute(response)} | messages)
     return "".join(json.dumps(line, ensure_ascii=False, separators=(",", ":")) + "\n" for line in lines).encode()

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.ndjson import LineDecoder, explained, first_line, read_blocks
+from kubeproof.conformance.run.ndjson import LineDecoder, explain_validation_error, read_blocks, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
 
 ANSWERS = ("code", "answer", "message", "warnings")
@@ -48,7 +48,7 @@ class Line(NamedTuple):
     shown: dict[str, Any]
 
 
-class Story(NamedTuple):
+class RequestScript(NamedTuple):
     """A script with its first line, `header`. Names start with the namespace's, so replacing it renames them, too."""
 
     namespace: str
@@ -56,27 +56,27 @@ class Story(NamedTuple):
     lines: list[Line]
 
 
-def read_story(path: str) -> Story:
+def read_request_script(path: str) -> RequestScript:
     """Read a file, also a compressed one. Raises InvalidInput."""
-    number, text, blocks = first_line(read_blocks(path))
+    number, text, blocks = split_first_line(read_blocks(path))
     header = LineDecoder[Header](path, Header).decode_line(text, number)
     assert header is not None
     lines: list[Line] = []
     for block in blocks:
         decoder = LineDecoder[dict[str, Any]](path, dict[str, Any], number + 1 + len(lines))
         for first, objects in decoder.decode(block):
-            lines += [_line(path, line, fields) for line, fields in enumerate(objects, first) if fields is not None]
-    return Story(header.namespace, msgspec.json.decode(text), lines)
+            lines += [_parse_line(path, line, fields) for line, fields in enumerate(objects, first) if fields is not None]
+    return RequestScript(header.namespace, msgspec.json.decode(text), lines)
 
 
-def _line(path: str, number: int, value: dict[str, Any]) -> Line:
+def _parse_line(path: str, number: int, value: dict[str, Any]) -> Line:
     for name, what in (("restart", "is restarted"), ("compact", "compacts its store")):
         if name in value:
             raise InvalidInput(path, number, f"cannot be recorded: the server {what} here, which clients cannot request")
     try:
         step = msgspec.convert(value, Step)
     except msgspec.ValidationError as error:
-        raise InvalidInput(path, number, explained(str(error), Step)) from None
+        raise InvalidInput(path, number, explain_validation_error(str(error), Step)) from None
     if not step.method and not step.close:
         raise InvalidInput(path, number, "expected method or close")
     return Line(number, step, {name: content for name, content in value.items() if name not in ANSWERS})

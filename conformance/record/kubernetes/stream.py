@@ -20,16 +20,16 @@ from msgspec import Struct
 from urllib3 import BaseHTTPResponse, Retry
 from urllib3.exceptions import InvalidHeader
 
-from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, lines_of
+from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, stream_lines
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import version_of
-from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduced
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import parse_resource_version
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 
 FORBIDDEN = 403
 NOT_FOUND = 404
 GONE = 410
 ACCEPT = {"Accept": "application/json"}
-PAGE = 500
+PAGE_SIZE = 500
 """The number of objects in a page of a list, as in kubectl."""
 LINE_BYTES = 1 << 20
 """Beyond this size, a page continues on a new line: servers may ignore `limit`, and `check` reads lines of up to 8 MiB."""
@@ -156,20 +156,20 @@ class Stream:
     def _list_page(self) -> None:
         self.verb = "list"
         if not self._continue:
-            self._begun = now()
+            self._begun = format_now()
             self._pages = 0
-        query = {"limit": PAGE} | ({"continue": self._continue} if self._continue else {})
+        query = {"limit": PAGE_SIZE} | ({"continue": self._continue} if self._continue else {})
         with self._client.request("GET", f"{self._path}?{urlencode(query)}", ACCEPT) as response:
             require_success(response)
             page = msgspec.json.decode(response.read(), type=_Page)
-            version = _checked(page.metadata.resource_version)
+            version = _require_version(page.metadata.resource_version)
             lines: list[list[msgspec.Raw]] = [[]]
             size = 0
             for item in page.items or ():
                 if size > LINE_BYTES:
                     lines.append([])
                     size = 0
-                lines[-1].append(msgspec.Raw(msgspec.json.encode(self._kept(msgspec.json.decode(item, type=Object)))))
+                lines[-1].append(msgspec.Raw(msgspec.json.encode(self._select_fields(msgspec.json.decode(item, type=Object)))))
                 size += len(lines[-1][-1])
         self._continue = page.metadata.continue_ or ""
         self.problem = None
@@ -194,12 +194,12 @@ class Stream:
             self._has_watched = True
             self.problem = None
             self._write("WATCH", {"watch": self._watches, "resourceVersion": self._version})
-            for line in lines_of(response):
+            for line in stream_lines(response):
                 if line.strip():
-                    self._take(line)
+                    self._record_event(line)
         self._write("CLOSE", {"watch": self._watches, "resourceVersion": self._version})
 
-    def _take(self, line: bytes) -> None:
+    def _record_event(self, line: bytes) -> None:
         try:
             event = msgspec.json.decode(line, type=_Event)
         except msgspec.ValidationError:  # The line is complete, so a new watch would deliver it again. List instead.
@@ -213,25 +213,27 @@ class Stream:
         before = self._version
         self._version = ""  # If the event has no valid version, this forces a new list, as above.
         metadata = event.object.get("metadata")
-        self._version = _checked(metadata.get("resourceVersion") if isinstance(metadata, dict) else None)
-        self._write("EVENT", {"watch": self._watches, "type": event.type, **self._marks, "object": self._kept(event.object)})
+        self._version = _require_version(metadata.get("resourceVersion") if isinstance(metadata, dict) else None)
+        self._write(
+            "EVENT", {"watch": self._watches, "type": event.type, **self._marks, "object": self._select_fields(event.object)}
+        )
         if self._version != before:
             self._wait_s = FIRST_WAIT_S
 
-    def _kept(self, object_: Object) -> Object:
+    def _select_fields(self, object_: Object) -> Object:
         if not self._all_fields:
-            return reduced(object_)
+            return reduce_object(object_)
         if isinstance(metadata := object_.get("metadata"), dict):
             metadata.pop("managedFields", None)
         return object_
 
 
-def _checked(version: Any) -> str:
-    if not (isinstance(version, str) and version_of(version)):
+def _require_version(version: Any) -> str:
+    if not (isinstance(version, str) and parse_resource_version(version)):
         raise ValueError(f"expected a number as resourceVersion, got {version!r:.40}")
     return version
 
 
-def now() -> str:
+def format_now() -> str:
     """Return the current time in Kubernetes' format."""
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")

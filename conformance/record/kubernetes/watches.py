@@ -22,11 +22,11 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.record.interruption import ended_by_signals
+from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
-from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, now, require_success
-from kubeproof.conformance.record.output import CannotBeWritten, open_named
+from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, format_now, require_success
+from kubeproof.conformance.record.output import CannotBeWritten, open_output_option
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 
@@ -52,7 +52,7 @@ BUSY = (429, 503)
 ATTEMPTS = 5
 
 
-class Recorded(NamedTuple):
+class RecordingSummary(NamedTuple):
     """The servers, by the names of their contexts, the number of lines, and a sentence for each server that lacks resources."""
 
     servers: tuple[str, ...]
@@ -62,7 +62,7 @@ class Recorded(NamedTuple):
 
 def record(
     kubeconfig: str | None, out: str, seconds: float | None, contexts: Sequence[str] = (), *, all_fields: bool = False
-) -> Recorded:
+) -> RecordingSummary:
     """Record until a signal, or for some seconds, into a folder with a file for each server. Raises InvalidInput."""
     servers = [read_kubeconfig(kubeconfig, context) for context in dict.fromkeys(contexts)] or [read_kubeconfig(kubeconfig)]
     _require_one_cluster(servers)
@@ -70,8 +70,8 @@ def record(
         Path(out).mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise InvalidInput("--out", None, f"{out}: cannot be written: {error.strerror}") from None
-    with ExitStack() as files, ended_by_signals():
-        logs = [files.enter_context(closing(_Log(name, out))) for name in _names(servers)]
+    with ExitStack() as files, interrupt_on_signals():
+        logs = [files.enter_context(closing(_Log(name, out))) for name in _generate_file_names(servers)]
         streams = {
             access: {
                 resource: Stream(Client(access), path, partial(log.write, resource), all_fields=all_fields)
@@ -81,9 +81,9 @@ def record(
         }
         _run([stream for by_resource in streams.values() for stream in by_resource.values()], seconds)
     for access, by_resource in streams.items():
-        _require_rights(access, by_resource)
-    gaps = tuple(gap for access, by_resource in streams.items() if (gap := _gap(access, by_resource)))
-    return Recorded(tuple(access.name for access in servers), sum(log.lines for log in logs), gaps)
+        _require_permissions(access, by_resource)
+    gaps = tuple(gap for access, by_resource in streams.items() if (gap := _describe_gap(access, by_resource)))
+    return RecordingSummary(tuple(access.name for access in servers), sum(log.lines for log in logs), gaps)
 
 
 def _require_one_cluster(servers: Sequence[Access]) -> None:
@@ -93,16 +93,16 @@ def _require_one_cluster(servers: Sequence[Access]) -> None:
     """
     first, *others = servers
     if not others:
-        _get(first, "/version")
+        _fetch_uid(first, "/version")
         return
-    uids = {access: _get(access, "/api/v1/namespaces/kube-system") for access in servers}
+    uids = {access: _fetch_uid(access, "/api/v1/namespaces/kube-system") for access in servers}
     for other in others:
         if not uids[first] or uids[other] != uids[first]:
             shown = f"kube-system has the uids {uids[first] or 'none'} and {uids[other] or 'none'}"
             raise InvalidInput("--context", None, f"{first.name} and {other.name} are different clusters: {shown}")
 
 
-def _get(access: Access, path: str) -> str:
+def _fetch_uid(access: Access, path: str) -> str:
     """Get an object before the recording begins, and return its uid if it has one."""
     with closing(Client(access)) as client:
         for attempts_left in reversed(range(ATTEMPTS)):
@@ -118,7 +118,7 @@ def _get(access: Access, path: str) -> str:
     raise InvalidInput(access.url, None, f"expected an API server that responds to GET {path}, got {problem}")
 
 
-def _names(servers: Sequence[Access]) -> Iterator[str]:
+def _generate_file_names(servers: Sequence[Access]) -> Iterator[str]:
     """Yield a unique name for each server that is safe in a file name. The contexts of EKS have colons and slashes."""
     taken: set[str] = set()
     for access in servers:
@@ -163,7 +163,7 @@ def _run(streams: Sequence[Stream], seconds: float | None) -> None:
             thread.join(max(0.0, deadline - time.monotonic()))
 
 
-def _require_rights(access: Access, streams: Mapping[str, Stream]) -> None:
+def _require_permissions(access: Access, streams: Mapping[str, Stream]) -> None:
     denied = {resource: stream for resource, stream in streams.items() if stream.is_denied}
     if not denied:
         return
@@ -175,7 +175,7 @@ def _require_rights(access: Access, streams: Mapping[str, Stream]) -> None:
     raise InvalidInput(access.url, None, f"may not read {', '.join(denied)} ({problem}): {advice}")
 
 
-def _gap(access: Access, streams: Mapping[str, Stream]) -> str | None:
+def _describe_gap(access: Access, streams: Mapping[str, Stream]) -> str | None:
     """Name the resources that were never listed, or whose watch was broken at the end."""
     lacking = {resource: stream.problem for resource, stream in streams.items() if stream.problem or not stream.has_listed}
     if not lacking:
@@ -190,14 +190,14 @@ class _Log:
     def __init__(self, server: str, folder: str) -> None:
         self.lines = 0
         self._server = server
-        self._file: FileIO = open_named("--out", str(Path(folder) / f"watch-{server}.ndjson"))
+        self._file: FileIO = open_output_option("--out", str(Path(folder) / f"watch-{server}.ndjson"))
         self._lock = Lock()
         with suppress(OSError):  # not all file systems have modes
             os.fchmod(self._file.fileno(), 0o600)
 
     def write(self, resource: str, kind: str, fields: Mapping[str, Any]) -> None:
         """Write a line with the present time. Raises CannotBeWritten."""
-        line = msgspec.json.encode({"kind": kind, "stream": f"{self._server}/{resource}", "t": now(), **fields})
+        line = msgspec.json.encode({"kind": kind, "stream": f"{self._server}/{resource}", "t": format_now(), **fields})
         with self._lock:
             if self._file.closed:  # the stream was left behind
                 return

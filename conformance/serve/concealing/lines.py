@@ -15,7 +15,7 @@ import msgspec
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.serve.concealing.messages import conceal_request, conceal_response, conceal_review, find_kind
 from kubeproof.conformance.serve.concealing.values import Values
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body, shown_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body, encode_trace_body
 from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, Placeholders
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.messages import Request
@@ -67,13 +67,13 @@ class ConcealedRun:
                 args |= self.values.conceal(args)
 
     def _conceal_sent(self, args: Json) -> Request:
-        request = Request.to(args["method"], args["path"], args.get("headers"), sent_body(args.get("body", "")))
+        request = Request.to(args["method"], args["path"], args.get("headers"), decode_trace_body(args.get("body", "")))
         concealed = conceal_request(self.values, request)
         if concealed.query != request.query:
             args["path"] = concealed.url
         if concealed.body != request.body:
             args["headers"] = concealed.headers
-            args["body"] = shown_body(concealed.body)
+            args["body"] = encode_trace_body(concealed.body)
         return concealed
 
     def _conceal_response(self, args: Json, path: str) -> None:

@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.serve.concealing.values import WORD_MIN, Values, compact_json
 from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED, find_confidential_value
-from kubeproof.conformance.systems.kubernetes.simulation.audit import object_reference
+from kubeproof.conformance.systems.kubernetes.simulation.audit import parse_object_reference
 from kubeproof.impl.apiserver.bodies import JSON, PROTOBUF, content_type
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.patches import JSON_PATCH
@@ -35,7 +35,7 @@ TERM = re.compile(r"(?<![^,])([\w.]+)(==?|!=)((?:\\.|[^,\\])+)")
 
 def find_kind(path: str) -> str:
     """Return the built-in kind that a path names, or "" if there is none."""
-    reference = object_reference(path)
+    reference = parse_object_reference(path)
     kind = BUILT_IN.get((reference.get("apiGroup", ""), reference.get("resource", "")))
     return kind.name if kind else ""
 
@@ -76,7 +76,7 @@ def _conceal_body(values: Values, request: Request) -> tuple[bytes, str]:
             return _conceal_json_patch(values, body, is_secret=is_secret), media_type
         if media_type != PROTOBUF or request.method == "PATCH":
             return _change_json(body, partial(values.conceal, is_secret=is_secret)), media_type
-        reference = object_reference(request.path)
+        reference = parse_object_reference(request.path)
         api_version = f"{reference.get('apiGroup', '')}/{reference.get('apiVersion', '')}".lstrip("/")
         value = parse_protobuf(body, api_version, "DeleteOptions" if request.method == "DELETE" else kind)
         concealed = values.conceal(value)

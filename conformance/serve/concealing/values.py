@@ -136,7 +136,7 @@ class Values:
 
     def _hide_number(self, number: float) -> int:
         self._words.add(str(number))
-        return self._placeholders.number(number)
+        return self._placeholders.assign_number(number)
 
     def _conceal_secret(self, data: Any, *, is_base64: bool) -> Any:
         if isinstance(data, dict):

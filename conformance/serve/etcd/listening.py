@@ -41,5 +41,5 @@ def listen(address: str, port: int, tls: Tls | None = None) -> tuple[grpc.aio.Se
 
 async def start(server: grpc.aio.Server, service: Service) -> None:
     """Register etcd's services, and start serving."""
-    server.add_generic_rpc_handlers(service.handlers())
+    server.add_generic_rpc_handlers(service.make_handlers())
     await server.start()

@@ -53,7 +53,7 @@ class RunningMember:
     async def ask(self, request: Request) -> Response | StoreError:
         """Execute a request, and return its response or error."""
         response: asyncio.Future[Response | StoreError] = asyncio.get_running_loop().create_future()
-        with self._alive():
+        with self._stop_on_panic():
             self._waiting[self._member.ask(request, self._now_ms())] = response
             self._settle()
         return ErrStopped() if self.is_stopped else await response
@@ -68,7 +68,7 @@ class RunningMember:
             stream.has_ended = True
             stream.changed.set()
 
-    def header(self, revision: int) -> MemberHeader:
+    def make_header(self, revision: int) -> MemberHeader:
         """Return the header for a response."""
         return MemberHeader(CLUSTER, self._member.id, revision, self._member.server.leadership.term)
 
@@ -76,7 +76,7 @@ class RunningMember:
         """Do what is due as time passes."""
         now_ms = self._now_ms()
         hub = self._member.server.kv.watches
-        with self._alive():
+        with self._stop_on_panic():
             self._member.tick(now_ms)
             hub.retry_victims()
             hub.sync_unsynced()
@@ -89,11 +89,11 @@ class RunningMember:
     def open_stream(self) -> Stream:
         """Open a watch stream."""
         id_ = next(self._stream_ids)
-        self._streams[id_] = Stream(self._member.server.kv.watches, id_, self._alive, self._streams.pop)
+        self._streams[id_] = Stream(self._member.server.kv.watches, id_, self._stop_on_panic, self._streams.pop)
         return self._streams[id_]
 
     @contextmanager
-    def _alive(self) -> Iterator[None]:
+    def _stop_on_panic(self) -> Iterator[None]:
         """Stop the member if it panics in a block. Execution continues after the block."""
         try:
             yield

@@ -42,14 +42,14 @@ class Members:
         options = Options(plan.masters, nodes=0, bugs=switched_on(plan.bugs), without=(API_SERVER,))
         self._cluster = Cluster(self.world, options, Unobserved())
 
-        def happened(name: str, where: str, seconds: int) -> None:
+        def report_fault(name: str, where: str, seconds: int) -> None:
             report(name, where, seconds)
             note_fault(name, where, seconds)
 
-        self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, happened).start)
+        self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, report_fault).start)
         self.world.run(ELECTED_MS)
 
-    def members(self, changed: Callable[[], None]) -> Iterator[SimulatedMember]:
+    def expose_members(self, changed: Callable[[], None]) -> Iterator[SimulatedMember]:
         """Yield the client-facing side of each member. `changed` is called whenever a client has acted."""
         for member, port in zip(self._cluster.etcd, self._cluster.store_ports, strict=True):
             yield SimulatedMember(member, port, changed)
@@ -71,7 +71,7 @@ class SimulatedMember:
     async def ask(self, request: Request) -> Response | StoreError:
         """Send a request into the simulation, and wait for its response or error."""
         response: asyncio.Future[Response | StoreError] = asyncio.get_running_loop().create_future()
-        self._port.ask(request, partial(_set, response))
+        self._port.ask(request, partial(_resolve, response))
         self._changed()
         return await response
 
@@ -81,7 +81,7 @@ class SimulatedMember:
         member = self._member.member
         return member is not None and member.server.leadership.leader != NO_ID
 
-    def header(self, revision: int) -> MemberHeader:
+    def make_header(self, revision: int) -> MemberHeader:
         """Return the header for a response."""
         member = self._member.member
         return MemberHeader(CLUSTER, self._member.id, revision, member.server.leadership.term if member else 0)
@@ -121,6 +121,6 @@ class Stream:
         self._look()
 
 
-def _set(future: asyncio.Future[Response | StoreError], response: Response | StoreError) -> None:
+def _resolve(future: asyncio.Future[Response | StoreError], response: Response | StoreError) -> None:
     if not future.done():  # the client may have gone
         future.set_result(response)

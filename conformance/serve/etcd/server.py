@@ -64,7 +64,7 @@ def serve(options: Options, ready: Ready) -> str | None:
     """Serve until SIGTERM or Ctrl-C. Returns the message if a member panics that is alone, else None. Raises InvalidInput."""
     if not options.allows_unauthenticated:
         require_protected(options.address, options.tls)
-    member = member_options(options.bugs)
+    member = make_member_options(options.bugs)
     with open_run(options.out) as file:
         plan = options.plan._asdict() if options.plan else {"bugs": options.bugs}
         started = time.monotonic()
@@ -79,7 +79,7 @@ def serve(options: Options, ready: Ready) -> str | None:
         return asyncio.run(_serve_one(options, member, recording, ready))
 
 
-def member_options(bugs: Collection[str]) -> MemberOptions:
+def make_member_options(bugs: Collection[str]) -> MemberOptions:
     """Return the options of a member with these bugs. Raises InvalidInput if one is unknown."""
     require_known("--bug", bugs, sorted({**STORE_BUGS, **ETCD_BUGS}))
     store_bugs = StoreBugs(**{name: True for name in bugs if name in STORE_BUGS})
@@ -88,7 +88,7 @@ def member_options(bugs: Collection[str]) -> MemberOptions:
 
 
 async def _serve_one(options: Options, settings: MemberOptions, recording: Recording, ready: Ready) -> str | None:
-    ended = _until_signal()
+    ended = _watch_signals()
     server, url = listen(options.address, options.port, options.tls)
     member = RunningMember(settings, url, lambda: time.monotonic_ns() // 1_000_000, lambda panic: _end(ended, panic))
     recording.write("start", "m1")
@@ -107,11 +107,11 @@ async def _serve_one(options: Options, settings: MemberOptions, recording: Recor
 async def _serve_members(options: Options, plan: Plan, recording: Recording, ready: Ready) -> None:
     from kubeproof.conformance.serve.etcd.members import Members
 
-    ended = _until_signal()
+    ended = _watch_signals()
     listening = [listen(options.address, options.port and options.port + number, options.tls) for number in range(plan.masters)]
     cluster = Members(plan, lambda name, where, seconds: recording.write("fault", where, name=name, seconds=seconds))
     pace = Pace(cluster.world)
-    for number, ((server, _), member) in enumerate(zip(listening, cluster.members(pace.look), strict=True), 1):
+    for number, ((server, _), member) in enumerate(zip(listening, cluster.expose_members(pace.wake), strict=True), 1):
         recording.write("start", f"m{number}")
         await start(server, Service(f"m{number}", member, recording))
     ready([url for _, url in listening])
@@ -125,7 +125,7 @@ async def _serve_members(options: Options, plan: Plan, recording: Recording, rea
     running.cancel()
 
 
-def _until_signal() -> asyncio.Future[str | None]:
+def _watch_signals() -> asyncio.Future[str | None]:
     """Return a future that is done at the first termination signal."""
     loop = asyncio.get_running_loop()
     ended: asyncio.Future[str | None] = loop.create_future()

@@ -76,7 +76,7 @@ class Member(Protocol):
 
     async def ask(self, request: requests.Request) -> requests.Response | StoreError: ...
 
-    def header(self, revision: int) -> requests.MemberHeader: ...
+    def make_header(self, revision: int) -> requests.MemberHeader: ...
 
     def open_stream(self) -> Stream: ...
 
@@ -89,11 +89,11 @@ class Service:
         self._member = member
         self._recording = recording
 
-    def handlers(self) -> tuple[grpc.GenericRpcHandler, ...]:
+    def make_handlers(self) -> tuple[grpc.GenericRpcHandler, ...]:
         """Return the gRPC handlers of all services."""
         methods = {
             service: {
-                name: grpc.unary_unary_rpc_method_handler(self._answer, partial(decode, type_), encode)
+                name: grpc.unary_unary_rpc_method_handler(self._respond, partial(decode, type_), encode)
                 for name, type_ in methods.items()
             }
             for service, methods in UNARY.items()
@@ -105,32 +105,32 @@ class Service:
         methods["Watch"] = {"Watch": grpc.stream_stream_rpc_method_handler(self._watch, watch_request, encode)}
         return tuple([grpc.method_handlers_generic_handler(f"etcdserverpb.{name}", by_name) for name, by_name in methods.items()])
 
-    async def _answer(self, request: Any, context: grpc.aio.ServicerContext) -> Any:
+    async def _respond(self, request: Any, context: grpc.aio.ServicerContext) -> Any:
         """Respond to a request. An error aborts the call."""
         client = self._recording.invoke(self._name, request)
         response = None
         try:
             response = await self._member.ask(request)
         finally:
-            self._recording.returned(request, client, response)
+            self._recording.write_return(request, client, response)
         if isinstance(response, StoreError):
             await context.abort(CODES[response.code], response.text)
-        return self._headed(response)
+        return self._add_member_header(response)
 
-    def _headed(self, response: Any) -> Any:
+    def _add_member_header(self, response: Any) -> Any:
         """Return a response with the member's header. Some have none here, although all have one in etcd."""
         header = getattr(response, "header", None)
-        return response._replace(header=self._member.header(header.revision)) if header else response
+        return response._replace(header=self._member.make_header(header.revision)) if header else response
 
     async def _keep_alive(self, renewals: AsyncIterator[Any], context: grpc.aio.ServicerContext) -> AsyncIterator[Any]:
         async for request in renewals:
-            yield await self._answer(request, context)
+            yield await self._respond(request, context)
 
     async def _watch(self, requests: AsyncIterator[Any], context: grpc.aio.ServicerContext) -> AsyncIterator[Any]:
         """Send the responses of a stream until its client ends it. Those of a slow client wait."""
         wants_leader = LEADER_WANTED in (context.invocation_metadata() or ())
         stream = self._member.open_stream()
-        recorded = self._recording.stream(self._name)
+        recorded = self._recording.open_stream(self._name)
         reading = asyncio.ensure_future(_read(stream, requests, recorded))
         reading.add_done_callback(lambda _: stream.changed.set())
         try:
@@ -138,16 +138,16 @@ class Service:
                 stream.changed.clear()
                 while responses := stream.take():
                     for response in responses:
-                        recorded.response(response)
-                        yield self._headed(response)
-                if not await self._waited(stream) and wants_leader:
+                        recorded.write_response(response)
+                        yield self._add_member_header(response)
+                if not await self._wait_for_change(stream) and wants_leader:
                     await context.abort(CODES[ErrNoLeader.code], ErrNoLeader.text)
         finally:
             reading.cancel()
             recorded.end()
             stream.close()
 
-    async def _waited(self, stream: Stream) -> bool:
+    async def _wait_for_change(self, stream: Stream) -> bool:
         """Wait until there is something to do on a stream. Returns False if the member has had no leader for a while."""
         leaderless_s = 0
         while leaderless_s < LEADERLESS_S:
@@ -161,5 +161,5 @@ class Service:
 async def _read(stream: Stream, requests: AsyncIterator[Any], recorded: RecordedStream) -> None:
     async for request in requests:
         if request is not None:
-            recorded.request(request)
+            recorded.write_request(request)
             stream.request(request)

@@ -1,7 +1,7 @@
 """The refinement mapping from the model of etcd's backup and restore (model/) to the proven specification, models/backup.py.
 
 With it, `kubeproof explore` checks that each step of the implementation is a sequence of the specification's actions. `Map`
-translates states, and `proposed` lists the actions that a step should correspond to.
+translates states, and `derive_actions` lists the actions that a step should correspond to.
 
 An action of the specification concerns both the store and a client, as does a step of the system: its single component contains
 both, so the complete state is known. The contents of compacted revisions are missing in the store's records; they come from the
@@ -17,7 +17,7 @@ from typing import Any
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Once
+from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster, Saved
 from kubeproof.conformance.systems.backup.model.system import (
     COMPACT,
@@ -49,12 +49,12 @@ Written = Mapping[tuple[int, bytes], bytes]
 """The value that each revision has given to each key."""
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, BackupSystem) else ["other systems than backup"]
 
 
-def world(model: Model) -> World:
+def build_world(model: Model) -> World:
     """Build the universes. The revisions are all that can be reached, and one that is never reached."""
     assert isinstance(model.system, BackupSystem)
     system = model.system
@@ -73,7 +73,7 @@ def world(model: Model) -> World:
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate all explored steps."""
-    mapped = Map(world(model))
+    mapped = Map(build_world(model))
     [first] = model.system.initial()
     assert isinstance(first, Cluster)
     return Reading(mapped.world, [First(mapped.map(first), frozenset())], list(taken), mapped.abstract)
@@ -84,7 +84,7 @@ class Map:
 
     def __init__(self, common: World) -> None:
         self.world = common
-        self.known = Once(self.map)
+        self.known = IdentityCache(self.map)
 
     def abstract(self, taken: Transition) -> Abstract:
         """Translate a step into the specification's terms."""
@@ -92,7 +92,7 @@ class Map:
         assert isinstance(before, Cluster)
         assert isinstance(event, Event)
         assert isinstance(after, Cluster)
-        calls = tuple(Call(name, tuple(arguments.items())) for name, arguments in proposed(before, event.name, after))
+        calls = tuple(Call(name, tuple(arguments.items())) for name, arguments in derive_actions(before, event.name, after))
         return Abstract(self.known(before), frozenset(), calls, self.known(after), frozenset())
 
     # ---- states
@@ -101,28 +101,28 @@ class Map:
         """Map the store, its backup and the clients to the specification's state."""
         known = Known()
         server = state.server
-        self._written(known, spec.record, written(server.written, server.compact_revision, state.made))
+        self._map_records(known, spec.record, collect_written_values(server.written, server.compact_revision, state.made))
         known.assign(spec.current_revision, (), server.revision)
         known.assign(spec.compact_revision, (), max(server.compact_revision, REVISION_0))
-        self._saved(known, state.saved)
+        self._map_backup(known, state.saved)
         for number, client in enumerate(state.clients):
-            self._client(known, number, client, server.revision)
-            known.set(spec.watching, (number,), state.watches(number))
+            self._map_client(known, number, client, server.revision)
+            known.set(spec.watching, (number,), state.is_watching(number))
         return known
 
-    def _saved(self, known: Known, saved: Saved | None) -> None:
+    def _map_backup(self, known: Known, saved: Saved | None) -> None:
         """Map the backup. If there is none, it counts as a backup of the empty store."""
         revision = REVISION_0
         compacted = REVISION_0
         records = {}
         if saved is not None:
-            revision, compacted = revisions(saved.snapshot.content)
-            records = dict(written(saved.snapshot.content, compacted, saved.made))
-        self._written(known, spec.saved_record, records)
+            revision, compacted = read_revisions(saved.snapshot.content)
+            records = dict(collect_written_values(saved.snapshot.content, compacted, saved.made))
+        self._map_records(known, spec.saved_record, records)
         known.assign(spec.saved_revision, (), revision)
         known.assign(spec.saved_compact_revision, (), max(compacted, REVISION_0))
 
-    def _client(self, known: Known, number: int, client: Client, current_revision: int) -> None:
+    def _map_client(self, known: Known, number: int, client: Client, current_revision: int) -> None:
         """Map a client. One without a list has received nothing after the current revision.
 
         What it has observed up to the revision of its list stays unknown.
@@ -136,32 +136,32 @@ class Map:
         for revision in self.world.universes[Revision]:
             if revision > since:
                 for key in self.world.universes[Key]:
-                    known.close(spec.saw, (number, revision, key), *_value(received, revision, key))
+                    known.close(spec.saw, (number, revision, key), *_look_up(received, revision, key))
 
-    def _written(self, known: Known, relation: Relation, values: Written) -> None:
+    def _map_records(self, known: Known, relation: Relation, values: Written) -> None:
         for revision in self.world.universes[Revision]:
             for key in self.world.universes[Key]:
-                known.close(relation, (revision, key), *_value(values, revision, key))
+                known.close(relation, (revision, key), *_look_up(values, revision, key))
 
 
-def _value(values: Written, revision: int, key: bytes) -> tuple[bytes, ...]:
+def _look_up(values: Written, revision: int, key: bytes) -> tuple[bytes, ...]:
     value = values.get((revision, key))
     return () if value is None else (value,)
 
 
-def written(content: Committed, compact_revision: int, history: History) -> Written:
+def collect_written_values(content: Committed, compact_revision: int, history: History) -> Written:
     """Return the values in the store's records, completed before the compacted revision from the history of writes."""
     compacted = {(main, record.key): record.value for (main, _), record in history.changes if main < compact_revision}
-    return compacted | {(main, record.key): record.value for main, record in records(content) if main >= compact_revision}
+    return compacted | {(main, record.key): record.value for main, record in read_records(content) if main >= compact_revision}
 
 
-def records(content: Committed) -> Iterator[tuple[int, KeyValue]]:
+def read_records(content: Committed) -> Iterator[tuple[int, KeyValue]]:
     """Yield the records that clients can read. The record that a bump writes has no key."""
     yield from ((main, record) for (main, _), record in content.key if record.key)
 
 
 @lru_cache(maxsize=1 << 12)
-def revisions(content: Committed) -> tuple[int, int]:
+def read_revisions(content: Committed) -> tuple[int, int]:
     """Return the current and the compacted revision of a store that is opened on this content."""
     store = Server(backend=Backend(committed=content)).store
     return store.revision, store.compact_revision
@@ -170,11 +170,11 @@ def revisions(content: Committed) -> tuple[int, int]:
 # ---- steps
 
 
-def proposed(before: Cluster, name: str, after: Cluster) -> Iterator[Proposal]:
+def derive_actions(before: Cluster, name: str, after: Cluster) -> Iterator[Proposal]:
     """Yield the specification's actions that a step should correspond to, in order."""
     revision = after.server.revision
     if name == WRITE:
-        for main, record in records(after.server.written):
+        for main, record in read_records(after.server.written):
             if main == revision:
                 yield "write", {"r": main, "k": record.key, "v": record.value}
     elif name == COMPACT:
@@ -185,18 +185,18 @@ def proposed(before: Cluster, name: str, after: Cluster) -> Iterator[Proposal]:
         yield "restore", {"r": revision, "between": revision - 1}
     else:
         for number in range(len(after.clients)):
-            if _of(before, number) != _of(after, number):
-                yield from _of_client(before, name, after, number)
+            if _get_client_and_stream(before, number) != _get_client_and_stream(after, number):
+                yield from _map_client_event(before, name, after, number)
 
 
-def _of_client(before: Cluster, name: str, after: Cluster, number: int) -> Iterator[Proposal]:
+def _map_client_event(before: Cluster, name: str, after: Cluster, number: int) -> Iterator[Proposal]:
     """Yield the actions of a client's event. A watch that is canceled immediately has none until the client learns of it."""
     now = after.clients[number]
     was = before.clients[number]
     from_next = {"w": number, "r": was.position + 1}
     if name == LIST:
         yield "list_all", {"w": number}
-    elif name == WATCH and after.watches(number):
+    elif name == WATCH and after.is_watching(number):
         yield "watch_from", from_next
     elif name == DELIVER and now.has_list:
         received = now.seen[len(was.seen) :]
@@ -209,8 +209,8 @@ def _of_client(before: Cluster, name: str, after: Cluster, number: int) -> Itera
         yield "stream_ends", {"w": number}
 
 
-def _of(state: Cluster, number: int) -> object:
-    return state.clients[number], state.stream(number)
+def _get_client_and_stream(state: Cluster, number: int) -> object:
+    return state.clients[number], state.find_stream(number)
 
 
-BACKUP = RefinementMap(spec.backup, leaves_out, read)
+BACKUP = RefinementMap(spec.backup, list_unsupported, read)

@@ -53,63 +53,65 @@ class Failure(NamedTuple):
     together: Fraction | None
 
 
-def failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Iterator[Failure]:
+def analyze_failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Iterator[Failure]:
     """Yield the times for each kind of failure. `clock_ratio` is the rate of the fastest clock over that of the slowest.
 
     A slow API server responds within the timeout of the control plane's clients, half of a renew deadline, and then not at all.
     """
     cycle = Span(ZERO, options.retry_period)
-    taken = takeover(options)
-    stopped = cut_off(options)
+    taken = compute_takeover_time(options)
+    stopped = compute_step_down_time(options)
     delay = Fraction(options.renew_deadline, 2)
-    yield _failure("crash", cycle, taken, clock_ratio)._replace(together=None)
-    yield Failure("release", Span(ZERO, _longest_sleep(options) * clock_ratio), None)
-    yield _failure("pause", cycle, taken, clock_ratio)._replace(together=options.renew_deadline * clock_ratio)
-    yield _failure("partition", stopped, taken, clock_ratio)
-    yield _failure("slow API server", Span(stopped.first, stopped.last + delay), taken, clock_ratio)
+    yield _analyze_handover("crash", cycle, taken, clock_ratio)._replace(together=None)
+    yield Failure("release", Span(ZERO, _compute_longest_sleep(options) * clock_ratio), None)
+    yield _analyze_handover("pause", cycle, taken, clock_ratio)._replace(together=options.renew_deadline * clock_ratio)
+    yield _analyze_handover("partition", stopped, taken, clock_ratio)
+    yield _analyze_handover("slow API server", Span(stopped.first, stopped.last + delay), taken, clock_ratio)
 
 
-def _failure(name: str, ends: Span, starts: Span, ratio: Fraction) -> Failure:
+def _analyze_handover(name: str, ends: Span, starts: Span, ratio: Fraction) -> Failure:
     """Return the gap and overlap between one leader's end and the next one's start, under the worst drift of clocks."""
     overlap = ends.last * ratio - starts.first
     leaderless = Span(max(starts.first - ends.last * ratio, ZERO), starts.last * ratio - ends.first)
     return Failure(name, leaderless, overlap if overlap >= 0 else None)
 
 
-def takeover(options: Timing) -> Span:
+def compute_takeover_time(options: Timing) -> Span:
     """Return the time from the last renewal to the start of another leader.
 
     At worst a candidate sleeps twice: until it observes that renewal, and from an attempt just before the expiry to the next.
     """
     lease = Fraction(floor(options.lease_duration))  # leaseDurationSeconds
     retry = options.retry_period
-    sleep = _longest_sleep(options)
+    sleep = _compute_longest_sleep(options)
     # Candidates compare records as JSON, whose times have whole seconds: further renewals in the same second are not observed.
-    unobserved = _periods_before(Fraction(1), retry) * retry
+    unobserved = _count_periods_before(Fraction(1), retry) * retry
     return Span(max(lease, retry) - unobserved, sleep + (lease + sleep if lease > retry else sleep))
 
 
-def cut_off(options: Timing) -> Span:
+def compute_step_down_time(options: Timing) -> Span:
     """Return the time from the last renewal until a leader that cannot reach the API server stops its work."""
     steps_down = options.retry_period + options.renew_deadline
     return Span(steps_down, steps_down + (options.renew_deadline if options.release_on_cancel else 0))
 
 
-def outage_survived(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Fraction:
+def compute_survivable_outage(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Fraction:
     """Return the length below which the leader survives every outage in which its requests fail immediately.
 
     The worst outage starts with a renewal. It must end before the last attempt that precedes both the renew deadline and the
     earliest takeover.
     """
     retry = options.retry_period
-    before_takeover = _periods_before(takeover(options).first, retry * clock_ratio) - 1  # the first one is the leader's sleep
-    return max(0, min(_periods_before(options.renew_deadline, retry), before_takeover)) * retry
+    before_takeover = (
+        _count_periods_before(compute_takeover_time(options).first, retry * clock_ratio) - 1
+    )  # the first one is the leader's sleep
+    return max(0, min(_count_periods_before(options.renew_deadline, retry), before_takeover)) * retry
 
 
-def _longest_sleep(options: Timing) -> Fraction:
+def _compute_longest_sleep(options: Timing) -> Fraction:
     return options.retry_period * (1 + JITTER_FACTOR)
 
 
-def _periods_before(end: Fraction, period: Fraction) -> int:
+def _count_periods_before(end: Fraction, period: Fraction) -> int:
     """Count the whole periods that end before this time."""
     return ceil(Fraction(end) / period) - 1

@@ -25,11 +25,11 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Facts, Known, Values, World
 from kubeproof.conformance.refinement.maps import First, Part, Progress, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Alike, Once
+from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.systems.election.model import Election, versions
 from kubeproof.conformance.systems.election.model.candidate import (
-    ANSWER,
     PAUSE,
+    RESPONSE,
     SIGNALS,
     SKIP,
     TICK,
@@ -75,7 +75,7 @@ LEADING = {
 }
 """The phases in which a candidate may act as leader, each with its relation in the specification."""
 
-AT_REST = (Phase.IDLE, Phase.STOPPED)
+NOT_RUNNING = (Phase.IDLE, Phase.STOPPED)
 
 
 class Sent(NamedTuple):
@@ -97,7 +97,7 @@ class Sent(NamedTuple):
         return self.request.record is not None and self.request.record.holder_identity == NO_IDENTITY
 
 
-class Seen(NamedTuple):
+class CandidateView(NamedTuple):
     """A candidate's local state, with the names that its versions and requests have in the current step."""
 
     state: Candidate
@@ -129,7 +129,7 @@ class Seen(NamedTuple):
         return tuple(request for request in self.in_flight if request.new)
 
 
-class Heard(NamedTuple):
+class ReceivedResponse(NamedTuple):
     """The response that an elector handles in a step, and the name of the version in it."""
 
     answer: Answer
@@ -141,10 +141,10 @@ class Step:
     """A candidate's local step."""
 
     who: str
-    before: Seen
+    before: CandidateView
     cause: Event | Written | Answer
-    heard: Heard | None
-    after: Seen
+    heard: ReceivedResponse | None
+    after: CandidateView
 
     @property
     def event(self) -> str | None:
@@ -155,7 +155,7 @@ class Step:
 # ---- time
 
 
-def part_of(action: Action) -> Action:
+def restrict_to_candidate(action: Action) -> Action:
     """Restrict an action on all candidates to the one candidate `n`, so that it can explain a local step.
 
     Its guards must be conjunctions over the candidates, and no update may read another candidate's state. Then the action is
@@ -176,7 +176,7 @@ def part_of(action: Action) -> Action:
 
 
 BY_CANDIDATE = replace(
-    spec.election, actions=spec.election.actions | {"time_passes": part_of(spec.election.actions["time_passes"])}
+    spec.election, actions=spec.election.actions | {"time_passes": restrict_to_candidate(spec.election.actions["time_passes"])}
 )
 """The specification in which time passes for one candidate at a time, as it does in local steps."""
 
@@ -193,20 +193,20 @@ Passage = tuple[Clock, ...]
 """The behaviour of each candidate's clock in a tick."""
 
 
-def passages_of(joint: JointEvent) -> Iterator[Passage]:
+def generate_passages(joint: JointEvent) -> Iterator[Passage]:
     """Yield what the clocks may do in a joint event. Those that do not skip this tick may have skipped an earlier one."""
     parts = [part for part in joint.parts if part is not None]
     return product(*([Clock.SKIPS] if part == SKIP else [Clock.ON_TIME, Clock.CATCHES_UP] for part in parts))
 
 
-def clock_of(candidate: Candidate, event: Event) -> Clock:
+def classify_clock(candidate: Candidate, event: Event) -> Clock:
     """Return the behaviour of a candidate's clock in a joint event."""
     if event.name == SKIP.name:
         return Clock.SKIPS
     return Clock.CATCHES_UP if candidate.credit else Clock.ON_TIME
 
 
-def lag_of(credit: int, options: Options) -> Fraction:
+def compute_lag(credit: int, options: Options) -> Fraction:
     """Return how far the specification's continuous clock is ahead of the model's reading, which has `credit` ticks to catch
     up.
 
@@ -219,7 +219,7 @@ def lag_of(credit: int, options: Options) -> Fraction:
 # ---- the world
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     if isinstance(model.system, Zones):
         return [f"a duration over {BY_TICKS_MAX} ticks"]
@@ -235,12 +235,12 @@ def leaves_out(model: Model) -> list[str]:
     return [what for what, is_used in unsupported.items() if is_used]
 
 
-def world(model: Model, system: Election) -> World:
+def build_world(model: Model, system: Election) -> World:
     """Build the universes (candidates, versions, passages of time) and the constants. Durations are in ticks."""
     options = {candidate.elector.identity: candidate.elector.options for candidate in system.candidates}
     common = system.candidates[0].elector.options
     slow_clocks = system.candidates[0].slow_clocks
-    passages = list(dict.fromkeys(chain.from_iterable(map(passages_of, model.joint_events))))
+    passages = list(dict.fromkeys(chain.from_iterable(map(generate_passages, model.joint_events))))
     clocks = {(passage, who): clock for passage in passages for who, clock in zip(options, passage, strict=True)}
     return World(
         universes={
@@ -257,7 +257,7 @@ def world(model: Model, system: Election) -> World:
             spec.response_delay.symbol: {(): common.response_delay_max},
             spec.clock_ratio.symbol: {(): common.clock_ratio_max},
             # what fires a timer is a tick, which has made up for a bit of the one that was skipped
-            spec.rounding.symbol: {(): lag_of(max(0, slow_clocks - 2), common)},
+            spec.rounding.symbol: {(): compute_lag(max(0, slow_clocks - 2), common)},
             spec.elapsed: {at: 1 if clock is Clock.ON_TIME else 1 / common.clock_ratio_max for at, clock in clocks.items()},
             spec.ticks: {at: 0 if clock is Clock.SKIPS else 1 for at, clock in clocks.items()},
             spec.version_0.symbol: {(): NO_VERSION},
@@ -268,12 +268,12 @@ def world(model: Model, system: Election) -> World:
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate all steps of the candidates, the Lease and the resource."""
     assert isinstance(model.system, Election)
-    common = world(model, model.system)
+    common = build_world(model, model.system)
     options = {candidate.elector.identity: candidate.elector.options for candidate in model.system.candidates}
     mapped = Map(common, options, relative=not model.system.lease.writes)
-    first = [*map(mapped.first, IDENTITIES, model.system.initial())]
-    progress = Progress(partial(show, mapped), UNNEEDED, partial(times_out, options))
-    return Reading(common, first, list(taken), mapped.abstract, (), lasting, progress=progress)
+    first = [*map(mapped.map_initial, IDENTITIES, model.system.initial())]
+    progress = Progress(partial(map_for_liveness, mapped), UNNEEDED, partial(has_timed_out, options))
+    return Reading(common, first, list(taken), mapped.abstract, (), stabilize_names, progress=progress)
 
 
 # ---- progress
@@ -286,22 +286,22 @@ response arrives in time. And the elector itself must ensure that reading the sa
 """
 
 
-def show(mapped: Map, component: int, state: Local) -> Part:
+def map_for_liveness(mapped: Map, component: int, state: Local) -> Part:
     """Map who runs and who is leader. On a loop without faults, those that run now are those that run forever."""
     if isinstance(state, Lease):
-        return Part(mapped.lease(state.stored.resource_version))
+        return Part(mapped.map_lease(state.stored.resource_version))
     known = Known()
     if isinstance(state, Candidate):
         who = (IDENTITIES[component],)
         phase = state.elector.phase
-        known.set(spec.runs, who, phase not in AT_REST and not state.paused)
+        known.set(spec.runs, who, phase not in NOT_RUNNING and not state.paused)
         known.set(spec.was_paused, who, state.paused)
         for leading in LEADING.values():
             known.set(leading, who, guarded_leader(state.elector) and LEADING[phase] is leading)
     return Part(known)
 
 
-def times_out(options: Mapping[str, Options], taken: Transition) -> bool:
+def has_timed_out(options: Mapping[str, Options], taken: Transition) -> bool:
     """Return whether a candidate's deadline has passed before it has the response to its request."""
     component, before, *_ = taken
     if not isinstance(before, Candidate) or before.elector.request is None:
@@ -319,20 +319,20 @@ class Map:
         self.world = world
         self.options = options
         self.relative = relative
-        self._alike: Alike[Known] = Alike()
-        self._candidates = {who: self._alike.once(partial(known_of, who, own)) for who, own in options.items()}
-        self._named = Once(named)
-        self._remembered: Once[Seen, Facts] = Once(lambda seen: frozenset(remembered(seen)))
-        self._resource = self._alike.once(resource)
+        self._alike: ContentInterner[Known] = ContentInterner()
+        self._candidates = {who: self._alike.memoize(partial(map_candidate, who, own)) for who, own in options.items()}
+        self._named = IdentityCache(view_candidate)
+        self._remembered: IdentityCache[CandidateView, Facts] = IdentityCache(lambda seen: frozenset(derive_knowledge(seen)))
+        self._resource = self._alike.memoize(map_resource)
 
-    def first(self, who: str, state: Local) -> First:
+    def map_initial(self, who: str, state: Local) -> First:
         """Map the initial state of a component."""
         if isinstance(state, Candidate):
             view = self._named(state)
             return First(self._candidates[who](view), self._remembered(view))
         if isinstance(state, Lease):
             version = state.stored.resource_version
-            return First(self.lease(version), frozenset(recorded(version, state.stored.record)))
+            return First(self.map_lease(version), frozenset(derive_record_facts(version, state.stored.record)))
         assert isinstance(state, Resource)
         return First(self._resource(state), frozenset())
 
@@ -344,31 +344,33 @@ class Map:
         cause = trigger.body if isinstance(trigger, Message) else trigger
         if isinstance(before, Candidate) and isinstance(after, Candidate):
             assert isinstance(cause, Event | Written | Answer)
-            return self._of_candidate(self.step(IDENTITIES[component], before, cause, after), sends)
+            return self._map_candidate_step(self.view_step(IDENTITIES[component], before, cause, after), sends)
         if isinstance(before, Lease) and isinstance(after, Lease):
             assert isinstance(cause, Served)
-            return self._of_lease(before, cause.request, after, [message.body for message in sends])
+            return self._map_lease_step(before, cause.request, after, [message.body for message in sends])
         assert isinstance(before, Resource)
         assert isinstance(after, Resource)
         assert isinstance(cause, Write)
         calls = [("resource_write", {"v": cause.token})] if WRITTEN in taken_step.labels else []
         given = frozenset([(spec.write_sent, (cause.token,))])
-        return _abstract(self._resource(before), given, calls, self._resource(after), frozenset(), [])
+        return _assemble_step(self._resource(before), given, calls, self._resource(after), frozenset(), [])
 
     # ---- candidates
 
-    def step(self, who: str, before: Candidate, cause: Event | Written | Answer, after: Candidate) -> Step:
+    def view_step(self, who: str, before: Candidate, cause: Event | Written | Answer, after: Candidate) -> Step:
         """Return a candidate's step, with consistent names for the versions and requests before and after it."""
         view = self._named(before)
         heard = None
         if isinstance(cause, Answer) and after.answer is None:
-            heard = Heard(cause, cause.resource_version)
-        elif isinstance(cause, Event) and cause.name == ANSWER.name:
+            heard = ReceivedResponse(cause, cause.resource_version)
+        elif isinstance(cause, Event) and cause.name == RESPONSE.name:
             assert before.answer is not None
-            heard = Heard(before.answer, view.answered)
-        return Step(who, view, cause, heard, self._renamed(view, cause, heard, self._named(after)))
+            heard = ReceivedResponse(before.answer, view.answered)
+        return Step(who, view, cause, heard, self._keep_names(view, cause, heard, self._named(after)))
 
-    def _renamed(self, before: Seen, cause: Event | Written | Answer, heard: Heard | None, after: Seen) -> Seen:
+    def _keep_names(
+        self, before: CandidateView, cause: Event | Written | Answer, heard: ReceivedResponse | None, after: CandidateView
+    ) -> CandidateView:
         """Return the state after a step in the names of the state before, undoing the model's normalization of versions."""
         # The model merges OTHER_STALE into STALE as soon as the response is handled.
         settled = heard is not None and self.relative and heard.version == versions.OTHER_STALE
@@ -380,30 +382,34 @@ class Map:
             observed = before.observed
             answered = before.answered
             in_flight = before.in_flight
-        elif heard is not None or in_flight != before.in_flight or _gives_up(cause):
+        elif heard is not None or in_flight != before.in_flight or _is_deadline(cause):
             in_flight = tuple(request._replace(over=names.get(request.over, request.over), new=True) for request in in_flight)
         late = after.late
         if late and before.in_flight:
             abandoned = {request._replace(late=True): request for request in before.in_flight}
             late = frozenset(request if request in before.late else abandoned.get(request, request) for request in late)
-        renamed = Seen(after.state, observed, answered, in_flight, late)
+        renamed = CandidateView(after.state, observed, answered, in_flight, late)
         return after if renamed[1:] == after[1:] else renamed
 
-    def _of_candidate(self, step: Step, sends: Iterable[Message]) -> Abstract:
+    def _map_candidate_step(self, step: Step, sends: Iterable[Message]) -> Abstract:
         before = step.before
         after = step.after
-        arrived = facts(step.cause, step.cause.resource_version, before.in_flight) if isinstance(step.cause, Answer) else ()
+        arrived = (
+            derive_response_facts(step.cause, step.cause.resource_version, before.in_flight)
+            if isinstance(step.cause, Answer)
+            else ()
+        )
         candidate = self._candidates[step.who]
-        return _abstract(
-            self._alike(known_of(step.who, self.options[step.who], before, after.new)) if after.new else candidate(before),
+        return _assemble_step(
+            self._alike(map_candidate(step.who, self.options[step.who], before, after.new)) if after.new else candidate(before),
             self._remembered(before).union(arrived),
-            [(name, {"n": step.who} | arguments) for name, arguments in self._calls(step)],
+            [(name, {"n": step.who} | arguments) for name, arguments in self._derive_actions(step)],
             candidate(after),
-            self._remembered(after).union(*(called(message.body, before) for message in sends)),
+            self._remembered(after).union(*(derive_call_facts(message.body, before) for message in sends)),
             [*before.requests, *(request for request in after.requests if request not in before.requests)],
         )
 
-    def _calls(self, step: Step) -> Iterator[Proposal]:
+    def _derive_actions(self, step: Step) -> Iterator[Proposal]:
         """Yield the specification's actions that a candidate's step should correspond to, in order."""
         before = step.before
         after = step.after
@@ -413,7 +419,7 @@ class Map:
         if event == PAUSE.name:
             yield "process_pause", {}
         if event in (TICK.name, SKIP.name):
-            yield "time_passes", {"p": self._passage(step)}
+            yield "time_passes", {"p": self._choose_passage(step)}
         if event == WRITE.name:
             yield "work_write", {}
         if step.heard is not None and _has_observed(step, step.heard):
@@ -436,43 +442,43 @@ class Map:
         for request in after.new:
             yield "elector_release" if request.releases else "elector_try", {"r": request}
 
-    def _passage(self, step: Step) -> Passage:
+    def _choose_passage(self, step: Step) -> Passage:
         """Return any passage of time in which this candidate's clock behaves as in the step."""
         assert isinstance(step.cause, Event)
-        clock = clock_of(step.before.state, step.cause)
+        clock = classify_clock(step.before.state, step.cause)
         component = IDENTITIES.index(step.who)
         return next(passage for passage in self.world.universes[spec.Passage] if passage[component] is clock)
 
     # ---- the Lease, and the resource
 
-    def _of_lease(self, before: Lease, request: Request, after: Lease, sends: Iterable[Any]) -> Abstract:
+    def _map_lease_step(self, before: Lease, request: Request, after: Lease, sends: Iterable[Any]) -> Abstract:
         """Translate a step in which the Lease accepts a write, or only responds."""
         bodies = list(sends)
         version = before.stored.resource_version
         new_version = after.stored.resource_version
         if any(isinstance(body, Written) for body in bodies):
             new_version = NEXT
-        requests = [] if request.verb is Verb.GET else [Sent(request, over(request))]
+        requests = [] if request.verb is Verb.GET else [Sent(request, get_overwritten_version(request))]
         names = {versions.CURRENT: new_version} if self.relative else {}
         response_facts = [
-            facts(body, names.get(body.resource_version, body.resource_version), requests)
+            derive_response_facts(body, names.get(body.resource_version, body.resource_version), requests)
             for body in bodies
             if isinstance(body, Answer)
         ]
-        return _abstract(
-            self.lease(version, *requests),
-            frozenset([*recorded(version, before.stored.record), *((spec.sent, (write,)) for write in requests)]),
+        return _assemble_step(
+            self.map_lease(version, *requests),
+            frozenset([*derive_record_facts(version, before.stored.record), *((spec.sent, (write,)) for write in requests)]),
             [
                 ("lease_release" if write.releases else "lease_update", {"r": write, "w": new_version})
                 for write in requests
                 if new_version != version
             ],
-            self.lease(new_version),
-            frozenset([*recorded(new_version, after.stored.record), *chain.from_iterable(response_facts)]),
+            self.map_lease(new_version),
+            frozenset([*derive_record_facts(new_version, after.stored.record), *chain.from_iterable(response_facts)]),
             requests,
         )
 
-    def lease(self, version: int, *requests: Sent) -> Known:
+    def map_lease(self, version: int, *requests: Sent) -> Known:
         """Map the Lease's version, and whether each of the requests is a release."""
         known = Known()
         known.assign(spec.lease_version, (), version)
@@ -481,29 +487,29 @@ class Map:
         return self._alike(known)
 
 
-def known_of(who: str, options: Options, view: Seen, new: tuple[Sent, ...] = ()) -> Known:
+def map_candidate(who: str, options: Options, view: CandidateView, new: tuple[Sent, ...] = ()) -> Known:
     """Return what a candidate's state determines in the specification. The `new` requests are known not to be sent yet."""
     known = Known()
     elector = view.elector
     leading = LEADING[elector.phase] if view.guarded else None
     for phase in dict.fromkeys(LEADING.values()):
         known.set(phase, (who,), phase is leading)
-    if leading is not None and (time := _timer(elector, options)) is not None:
+    if leading is not None and (time := _read_timer(elector, options)) is not None:
         known.assign(spec.timer, (who,), time)
     known.set(spec.working, (who,), works(elector))  # work behind a closed gate has no effect
     if view.state.paused:
         known.set(spec.was_paused, (who,), True)
     if elector.fencing_token != NO_VERSION:
         known.assign(spec.fencing_token, (who,), elector.fencing_token)
-    if elector.phase not in AT_REST:
-        known.assign(spec.lag, (who,), lag_of(view.state.credit, options))
-    if _observes(elector):
+    if elector.phase not in NOT_RUNNING:
+        known.assign(spec.lag, (who,), compute_lag(view.state.credit, options))
+    if _has_consistent_record(elector):
         _map_observed(known, who, view)
     _map_requests(known, who, view, new)
     return known
 
 
-def _map_observed(known: Known, who: str, view: Seen) -> None:
+def _map_observed(known: Known, who: str, view: CandidateView) -> None:
     record = view.elector.observed_record
     known.assign(spec.observed_version, (who,), view.observed)
     if view.elector.observed_age < record.lease_duration:
@@ -512,7 +518,7 @@ def _map_observed(known: Known, who: str, view: Seen) -> None:
         known.set(spec.expired, (who,), True)
 
 
-def _map_requests(known: Known, who: str, view: Seen, new: tuple[Sent, ...]) -> None:
+def _map_requests(known: Known, who: str, view: CandidateView, new: tuple[Sent, ...]) -> None:
     for request in view.in_flight:
         if not request.releases:
             known.set(spec.awaited, (who, request), True)
@@ -522,7 +528,7 @@ def _map_requests(known: Known, who: str, view: Seen, new: tuple[Sent, ...]) -> 
         known.set(spec.sent, (request,), False)
 
 
-def resource(state: Resource) -> Known:
+def map_resource(state: Resource) -> Known:
     """Return the facts known of the resource: its highest token."""
     known = Known()
     known.assign(spec.highest_token, (), state.fence.highest_token)
@@ -533,7 +539,7 @@ Proposal = tuple[str, dict[str, Any]]
 """An action of the specification that a step should correspond to: its name and its arguments."""
 
 
-def _abstract(
+def _assemble_step(
     before: Known, given: Facts, calls: Iterable[Proposal], after: Known, claims: Facts, requests: Iterable[Sent]
 ) -> Abstract:
     """Assemble a translated step, with the requests as elements and their contents as function values."""
@@ -548,72 +554,72 @@ def _abstract(
     return Abstract(before, given, named_calls, after, claims, {spec.Request: elements}, contents)
 
 
-def lasting(step: Abstract) -> Abstract:
+def stabilize_names(step: Abstract) -> Abstract:
     """Return the step with requests named only by their contents, so that the names are stable across steps.
 
     That suffices if versions are absolute, and no request is sent twice.
     """
     return Abstract(
-        _lasting_known(step.before),
-        frozenset((relation, _lasting(at)) for relation, at in step.given),
+        _stabilize_known(step.before),
+        frozenset((relation, _stabilize_elements(at)) for relation, at in step.given),
         tuple(
-            Call(name, tuple(zip(dict(arguments), _lasting(dict(arguments).values()), strict=True)))
+            Call(name, tuple(zip(dict(arguments), _stabilize_elements(dict(arguments).values()), strict=True)))
             for name, arguments in step.calls
         ),
-        _lasting_known(step.after),
-        frozenset((relation, _lasting(at)) for relation, at in step.claims),
-        {sort: list(dict.fromkeys(_lasting(elements))) for sort, elements in step.elements.items()},
-        {function: {_lasting(at): value for at, value in values.items()} for function, values in step.values.items()},
+        _stabilize_known(step.after),
+        frozenset((relation, _stabilize_elements(at)) for relation, at in step.claims),
+        {sort: list(dict.fromkeys(_stabilize_elements(elements))) for sort, elements in step.elements.items()},
+        {function: {_stabilize_elements(at): value for at, value in values.items()} for function, values in step.values.items()},
     )
 
 
-def _lasting_known(known: Known) -> Known:
+def _stabilize_known(known: Known) -> Known:
     return Known(
-        {relation: set(map(_lasting, tuples)) for relation, tuples in known.true.items()},
-        {relation: set(map(_lasting, prefixes)) for relation, prefixes in known.closed.items()},
+        {relation: set(map(_stabilize_elements, tuples)) for relation, tuples in known.true.items()},
+        {relation: set(map(_stabilize_elements, prefixes)) for relation, prefixes in known.closed.items()},
         known.values,
     )
 
 
-def _lasting(elements: Iterable[Any]) -> tuple[Any, ...]:
+def _stabilize_elements(elements: Iterable[Any]) -> tuple[Any, ...]:
     return tuple(Sent(element.request, element.over) if isinstance(element, Sent) else element for element in elements)
 
 
-def named(state: Candidate) -> Seen:
+def view_candidate(state: Candidate) -> CandidateView:
     """Return the view of a state in which versions and requests have the names that the state itself uses."""
     request = state.elector.request
-    return Seen(
+    return CandidateView(
         state,
         state.elector.resource_version,
         NO_VERSION if state.answer is None else state.answer.resource_version,
-        () if request is None or request.verb is Verb.GET else (Sent(request, over(request)),),
-        frozenset(Sent(abandoned, over(abandoned), late=True) for abandoned in state.late),
+        () if request is None or request.verb is Verb.GET else (Sent(request, get_overwritten_version(request)),),
+        frozenset(Sent(abandoned, get_overwritten_version(abandoned), late=True) for abandoned in state.late),
     )
 
 
-def over(request: Request) -> int | None:
+def get_overwritten_version(request: Request) -> int | None:
     """Return the version that a request overwrites: NO_VERSION for a creation, and None for an unconditional update."""
     return request.resource_version or (NO_VERSION if request.verb is Verb.CREATE else None)
 
 
-def _gives_up(cause: Event | Written | Answer) -> bool:
+def _is_deadline(cause: Event | Written | Answer) -> bool:
     """Return whether the event abandons the awaited request. One in flight afterwards is new, even if it looks the same."""
     return isinstance(cause, Event) and cause.name == SIGNALS[Signal.DEADLINE_EXCEEDED].name
 
 
-def _timer(elector: ElectorState, options: Options) -> int | None:
+def _read_timer(elector: ElectorState, options: Options) -> int | None:
     """Return the reading of a leader's timer, or None if it is due, since the state does not say for how long."""
     if elector.phase is Phase.RENEW_WAIT:
         return elector.waited if elector.waited < options.retry_period else None
     return options.renew_deadline - elector.deadline_left if elector.deadline_left else None
 
 
-def _observes(elector: ElectorState) -> bool:
+def _has_consistent_record(elector: ElectorState) -> bool:
     """Return whether the remembered version and record belong together. A release keeps the version it reads, not the record."""
-    return elector.phase not in (*AT_REST, Phase.RELEASE)
+    return elector.phase not in (*NOT_RUNNING, Phase.RELEASE)
 
 
-def _has_observed(step: Step, heard: Heard) -> bool:
+def _has_observed(step: Step, heard: ReceivedResponse) -> bool:
     """Return whether the step handles a read that updates the observed record. That of a known version does not."""
     before = step.before
     after = step.after
@@ -626,7 +632,7 @@ def _has_observed(step: Step, heard: Heard) -> bool:
 # ---- what states and messages stand for
 
 
-def recorded(version: int, record: LeaderElectionRecord | None) -> Iterator[Fact]:
+def derive_record_facts(version: int, record: LeaderElectionRecord | None) -> Iterator[Fact]:
     """Return the facts in the record of a version."""
     if record is not None and record.holder_identity == NO_IDENTITY:
         yield spec.empty, (version,)
@@ -634,25 +640,25 @@ def recorded(version: int, record: LeaderElectionRecord | None) -> Iterator[Fact
         yield spec.holder, (version, record.holder_identity)
 
 
-def facts(response: Answer, version: int, requests: Iterable[Sent]) -> Iterator[Fact]:
+def derive_response_facts(response: Answer, version: int, requests: Iterable[Sent]) -> Iterator[Fact]:
     """Yield the facts in a response. A successful response to a write implies that this write has created the version."""
     if response.outcome is Outcome.OK:
-        yield from recorded(version, response.record)
+        yield from derive_record_facts(version, response.record)
         for request in requests:
             yield spec.accepted, (request, version)
 
 
-def remembered(view: Seen) -> Iterator[Fact]:
+def derive_knowledge(view: CandidateView) -> Iterator[Fact]:
     """Yield the facts that a candidate relies on: its observed record, its sent requests, and the response in flight."""
-    if _observes(view.elector) and view.observed != NO_VERSION:
-        yield from recorded(view.observed, view.elector.observed_record)
+    if _has_consistent_record(view.elector) and view.observed != NO_VERSION:
+        yield from derive_record_facts(view.observed, view.elector.observed_record)
     for request in view.requests:
         yield spec.sent, (request,)
     if view.state.answer is not None:
-        yield from facts(view.state.answer, view.answered, view.in_flight)
+        yield from derive_response_facts(view.state.answer, view.answered, view.in_flight)
 
 
-def called(call: Any, caller: Seen) -> Iterator[Fact]:
+def derive_call_facts(call: Any, caller: CandidateView) -> Iterator[Fact]:
     """Yield the facts that a candidate's call to the Lease or the resource claims."""
     if isinstance(call, Write):
         yield spec.write_sent, (call.token,)
@@ -660,7 +666,7 @@ def called(call: Any, caller: Seen) -> Iterator[Fact]:
         for request in caller.in_flight:
             yield spec.sent, (request,)
     else:
-        yield spec.sent, (Sent(call.request, over(call.request), late=True),)
+        yield spec.sent, (Sent(call.request, get_overwritten_version(call.request), late=True),)
 
 
-ELECTION = RefinementMap(BY_CANDIDATE, leaves_out, read)
+ELECTION = RefinementMap(BY_CANDIDATE, list_unsupported, read)

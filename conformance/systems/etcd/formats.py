@@ -11,10 +11,10 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubeproof.conformance.run.collector import without_collector
-from kubeproof.conformance.run.format import FolderFormat, Judged, WholeFormat
+from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.format import FolderFormat, TraceVerdicts, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.run import run_format
+from kubeproof.conformance.run.run import make_run_format
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -22,47 +22,47 @@ def _is_report(folder: Path, _: Limits) -> bool:
     return any(folder.glob("client-*/operations.json*"))
 
 
-def _judge_report(folder: Path, limits: Limits) -> Judged:
+def _check_report(folder: Path, limits: Limits) -> TraceVerdicts:
     from kubeproof.conformance.systems.etcd.histories.judge import judge
-    from kubeproof.conformance.systems.etcd.histories.long import judge_long
-    from kubeproof.conformance.systems.etcd.histories.report import read_report, report_files
+    from kubeproof.conformance.systems.etcd.histories.long import check_long_report
+    from kubeproof.conformance.systems.etcd.histories.report import list_report_files, read_report
 
-    with without_collector():
-        judged = judge_long(folder, limits) or judge(read_report(folder, limits), limits)
-    return judged._replace(files=[*map(str, report_files(folder))])
+    with pause_collector():
+        judged = check_long_report(folder, limits) or judge(read_report(folder, limits), limits)
+    return judged._replace(files=[*map(str, list_report_files(folder))])
 
 
-def _judge_run(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
+def _check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
     from kubeproof.conformance.systems.etcd.histories.judge import judge
     from kubeproof.conformance.systems.etcd.histories.run import read_run
 
-    with without_collector():
+    with pause_collector():
         return judge(read_run(path, blocks), limits)
 
 
-def _is_answer(line: bytes) -> bool:
+def _is_response(line: bytes) -> bool:
     # etcdctl writes "Header" in the responses of watches, and "header" in all others.
     return b'"cluster_id"' in line and b'eader":{' in line.replace(b" ", b"")
 
 
-def _judge_answers(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
-    from kubeproof.conformance.systems.etcd.histories.etcdctl import read_answers
+def _check_responses(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
+    from kubeproof.conformance.systems.etcd.histories.etcdctl import read_etcdctl_output
     from kubeproof.conformance.systems.etcd.histories.judge import judge
 
-    return judge(read_answers(path, blocks), limits)
+    return judge(read_etcdctl_output(path, blocks), limits)
 
 
 _ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:')
 _TABLE = re.compile(rb"\|\s+ENDPOINT\s+\|")
 
 
-def _judge_members(path: str, blocks: Iterator[bytes], _limits: Limits) -> Judged:
-    from kubeproof.conformance.systems.etcd.members import judge_members
+def _check_members(path: str, blocks: Iterator[bytes], _limits: Limits) -> TraceVerdicts:
+    from kubeproof.conformance.systems.etcd.members import compare_members
 
-    return judge_members(path, blocks)
+    return compare_members(path, blocks)
 
 
-def _reject_table(path: str, _blocks: Iterator[bytes], _limits: Limits) -> Judged:
+def _reject_table(path: str, _blocks: Iterator[bytes], _limits: Limits) -> TraceVerdicts:
     raise InvalidInput(path, 1, "expected the output of etcdctl endpoint with -w json, got a table, which has no revisions")
 
 
@@ -70,16 +70,16 @@ def _is_operation(line: bytes) -> bool:
     return line.lstrip(b"{ ").startswith(b'"ClientId":')
 
 
-def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> Judged:
+def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> TraceVerdicts:
     """Reject a single file of a report: the revisions in its responses depend on the requests of the other clients."""
     raise InvalidInput(path, 1, "expected the folder of the report, which has the operations of all clients, got those of one")
 
 
 FORMATS = (
     WholeFormat("etcd-report", _is_operation, _reject_operations, '"ClientId" (a part of a report, which is a folder)'),
-    WholeFormat("etcdctl", lambda line: bool(_ENDPOINT.match(line)), _judge_members, '"Endpoint" (etcdctl endpoint -w json)'),
+    WholeFormat("etcdctl", lambda line: bool(_ENDPOINT.match(line)), _check_members, '"Endpoint" (etcdctl endpoint -w json)'),
     WholeFormat("etcdctl", lambda line: bool(_TABLE.match(line)), _reject_table, '"Endpoint" (etcdctl endpoint -w json)'),
-    WholeFormat("etcdctl", _is_answer, _judge_answers, '"cluster_id" (output of etcdctl -w json)'),
-    run_format("etcd", _judge_run),
-    FolderFormat("etcd-report", _is_report, _judge_report, "client-*/operations.json (a report of etcd's robustness tests)"),
+    WholeFormat("etcdctl", _is_response, _check_responses, '"cluster_id" (output of etcdctl -w json)'),
+    make_run_format("etcd", _check_run),
+    FolderFormat("etcd-report", _is_report, _check_report, "client-*/operations.json (a report of etcd's robustness tests)"),
 )

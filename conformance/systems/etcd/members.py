@@ -17,8 +17,8 @@ import msgspec
 from msgspec import Struct, field
 
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import Judged, Violation
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.format import TraceVerdicts, Violation
+from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 
 SAME_REVISION = "same_revision"
@@ -67,9 +67,9 @@ class _Observation(NamedTuple):
     sample: int = 0
 
 
-def judge_members(path: str, blocks: Iterator[bytes]) -> Judged:
+def compare_members(path: str, blocks: Iterator[bytes]) -> TraceVerdicts:
     """Compare the members of each cluster. Raises InvalidInput."""
-    observations = [*_observations(path, b"".join(blocks).decode(errors="replace"))]
+    observations = [*_read_observations(path, b"".join(blocks).decode(errors="replace"))]
     groups: defaultdict[Hashable, list[_Observation]] = defaultdict(list)
     for observation in observations:
         groups[observation.promise, observation.cluster, observation.point, observation.sample].append(observation)
@@ -83,14 +83,14 @@ def judge_members(path: str, blocks: Iterator[bytes]) -> Judged:
                 uncompared.pop((observation.promise, observation.member), None)
         if any(observation.value != first.value for observation in others):
             properties[first.promise] = Verdict.VIOLATED
-            violations.append(_divergence([first, *others]))
+            violations.append(_describe_divergence([first, *others]))
     names = dict.fromkeys(str(member) for guarantee, member in uncompared if guarantee in properties)
     remark = shortened(f"not compared with another member: {', '.join(names)}") if names else ""
     unchecked = {name: lacking for name, lacking in LACKING.items() if name not in properties}
-    return Judged(len(observations), properties, violations, remark=remark, not_judged=unchecked)
+    return TraceVerdicts(len(observations), properties, violations, remark=remark, not_judged=unchecked)
 
 
-def _divergence(group: list[_Observation]) -> Violation:
+def _describe_divergence(group: list[_Observation]) -> Violation:
     """Return the violation for a group that disagrees. It starts with the member whose value is the rarest."""
     counts = Counter(observation.value for observation in group)
     ordered = sorted(group, key=lambda observation: counts[observation.value])
@@ -100,10 +100,10 @@ def _divergence(group: list[_Observation]) -> Violation:
     return Violation(odd.promise, reason, [observation.evidence for observation in ordered])
 
 
-def _observations(path: str, text: str) -> Iterator[_Observation]:
+def _read_observations(path: str, text: str) -> Iterator[_Observation]:
     names: dict[Hashable, str] = {}
     hashed: Counter[str] = Counter()
-    for line, item in _items(path, text):
+    for line, item in _parse_items(path, text):
         response = item.status or item.hash
         if response is None:
             raise InvalidInput(path, line, "expected Status or HashKV with each Endpoint, got neither")
@@ -127,7 +127,7 @@ def _observations(path: str, text: str) -> Iterator[_Observation]:
         yield _Observation(guarantee, header.cluster_id, member, point, value, evidence, sample)
 
 
-def _items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
+def _parse_items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
     """Yield the items of all JSON arrays and objects, each with the line on which its value starts."""
     decode = json.JSONDecoder().raw_decode
     at = 0
@@ -144,7 +144,7 @@ def _items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
         except json.JSONDecodeError as error:
             raise InvalidInput(path, error.lineno, f"expected the JSON of etcdctl endpoint: {error.msg}") from error
         except msgspec.ValidationError as error:
-            raise InvalidInput(path, line, explained(str(error), _Item)) from error
+            raise InvalidInput(path, line, explain_validation_error(str(error), _Item)) from error
         except (ValueError, RecursionError) as error:
             raise InvalidInput(path, line, f"expected the JSON of etcdctl endpoint: {error}") from error
         line += text.count("\n", found.end(), at)

@@ -15,7 +15,7 @@ from itertools import count
 from typing import Any
 
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
-from kubeproof.conformance.systems.store.answers.writing import as_json
+from kubeproof.conformance.systems.store.answers.writing import serialize_message
 from kubeproof.impl.etcd.requests import Request, Response
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import (
@@ -77,16 +77,16 @@ class Recording:
         """Write a request. Returns the name of the client."""
         client = f"client-{heappop(self._free) if self._free else next(self._clients)}"
         if self._writer and (op := METHODS.get(type(request))):
-            self.write("invoke", client, member=member, op=op, req=as_json(request))
+            self.write("invoke", client, member=member, op=op, req=serialize_message(request))
         return client
 
-    def returned(self, request: Request, client: str, response: Response | StoreError | None) -> None:
+    def write_return(self, request: Request, client: str, response: Response | StoreError | None) -> None:
         """Write the response to a request. It is None if the client has disconnected before."""
         heappush(self._free, int(client.removeprefix("client-")))
         if self._writer and type(request) in METHODS:
-            self.write("return", client, **_outcome(response))
+            self.write("return", client, **_encode_outcome(response))
 
-    def stream(self, member: str) -> RecordedStream:
+    def open_stream(self, member: str) -> RecordedStream:
         """Start to record the watches of a new stream."""
         return RecordedStream(partial(self.write, member=member), self.write, self._watchers)
 
@@ -104,38 +104,38 @@ class RecordedStream:
         self._requested: deque[WatchCreateRequest] = deque()
         self._watchers: dict[int, str] = {}
 
-    def request(self, request: WatchRequest) -> None:
+    def write_request(self, request: WatchRequest) -> None:
         """Write a request of the client."""
         if isinstance(request, WatchCreateRequest):
             self._requested.append(request)
         elif isinstance(request, WatchCancelRequest):
-            self._ask(self._watchers.get(request.watch_id), {"cancel_request": as_json(request)})
+            self._write_watch_request(self._watchers.get(request.watch_id), {"cancel_request": serialize_message(request)})
         else:
             for watcher in self._watchers.values():
-                self._ask(watcher, {"progress_request": {}})
+                self._write_watch_request(watcher, {"progress_request": {}})
 
-    def response(self, response: WatchResponse) -> None:
+    def write_response(self, response: WatchResponse) -> None:
         """Write a response. A progress notification for the whole stream is written for each watcher."""
         if response.created:
             watcher = self._watchers[response.watch_id] = f"watcher-{next(self._numbers)}"
-            self._ask(watcher, {"create_request": as_json(self._requested.popleft())})
+            self._write_watch_request(watcher, {"create_request": serialize_message(self._requested.popleft())})
         for id_, watcher in self._watchers.items():
             if response.watch_id in (id_, INVALID_WATCH_ID):
-                self._write("watch_response", watcher, resp=as_json(response))
+                self._write("watch_response", watcher, resp=serialize_message(response))
         if response.canceled:
             self._watchers.pop(response.watch_id, None)
 
     def end(self) -> None:
         """Write that the client expects nothing more."""
         for id_, watcher in self._watchers.items():
-            self._ask(watcher, {"cancel_request": as_json(WatchCancelRequest(id_))})
+            self._write_watch_request(watcher, {"cancel_request": serialize_message(WatchCancelRequest(id_))})
 
-    def _ask(self, watcher: str | None, req: dict[str, Any]) -> None:
+    def _write_watch_request(self, watcher: str | None, req: dict[str, Any]) -> None:
         if watcher:
             self._write_request("watch_request", watcher, req=req)
 
 
-def outcome(line: dict[str, Any]) -> dict[str, Any]:
+def classify_outcome(line: dict[str, Any]) -> dict[str, Any]:
     """Return `resp`, `err`, or `unknown` if the request may have been applied or not."""
     if "resp" in line:
         return {"resp": line["resp"]}
@@ -143,9 +143,9 @@ def outcome(line: dict[str, Any]) -> dict[str, Any]:
     return {"unknown": err["msg"]} if err["code"] in UNKNOWN_OUTCOMES else {"err": err}
 
 
-def _outcome(response: Response | StoreError | None) -> dict[str, Any]:
+def _encode_outcome(response: Response | StoreError | None) -> dict[str, Any]:
     if response is None:
         return {"unknown": "the client has gone"}
     if isinstance(response, StoreError):
-        return outcome({"err": {"code": response.code, "msg": response.text}})
-    return {"resp": as_json(response)}
+        return classify_outcome({"err": {"code": response.code, "msg": response.text}})
+    return {"resp": serialize_message(response)}

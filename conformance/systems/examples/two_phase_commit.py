@@ -65,19 +65,19 @@ class TwoPhaseCommit:
         return Step(state._replace(prepared=state.prepared | {message.body}))
 
 
-def outcome(state: Hashable) -> Hashable:
+def get_outcome(state: Hashable) -> Hashable:
     """Return whether a participant is undecided, working, prepared, committed or aborted."""
     return state.state if isinstance(state, Coordinator) else state
 
 
-def consistent(one: Hashable, other: Hashable) -> bool:
+def are_consistent(one: Hashable, other: Hashable) -> bool:
     """No participant has committed while another has aborted."""
-    return {outcome(one), outcome(other)} != {"committed", "aborted"}
+    return {get_outcome(one), get_outcome(other)} != {"committed", "aborted"}
 
 
-def everybody(decision: str) -> Property:
+def make_agreement_witness(decision: str) -> Property:
     """Return the witness that all participants can reach this decision."""
-    return Property(f"all_{decision}", f"All have {decision}.", lambda *all_: {*map(outcome, all_)} == {decision}, None)
+    return Property(f"all_{decision}", f"All have {decision}.", lambda *all_: {*map(get_outcome, all_)} == {decision}, None)
 
 
 def model(managers: int = 3) -> Model:
@@ -87,6 +87,6 @@ def model(managers: int = 3) -> Model:
         ("coordinator", *(f"manager {number}" for number in range(1, managers + 1))),
         Network.KEPT,
         messages_max=2 * managers,
-        always=(Property("consistent", "No resource manager commits while another aborts.", consistent, 2),),
-        sometimes=(everybody("committed"), everybody("aborted")),
+        always=(Property("consistent", "No resource manager commits while another aborts.", are_consistent, 2),),
+        sometimes=(make_agreement_witness("committed"), make_agreement_witness("aborted")),
     )

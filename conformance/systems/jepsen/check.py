@@ -9,56 +9,56 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from kubeproof.conformance.histories.judged import LINEARIZABLE, judged
+from kubeproof.conformance.histories.judged import LINEARIZABLE, check_history_file
 from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.format import TraceVerdicts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.systems.jepsen.entries import Entry, edn_entries, model_of, operations_of, text_of
-from kubeproof.conformance.systems.jepsen.json_entries import json_entries
-from kubeproof.conformance.systems.jepsen.store import histories_in
-from kubeproof.conformance.systems.jepsen.versions import is_versioned, with_versions
+from kubeproof.conformance.systems.jepsen.entries import Entry, choose_model, decode_text, pair_operations, read_edn_entries
+from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
+from kubeproof.conformance.systems.jepsen.store import find_histories
+from kubeproof.conformance.systems.jepsen.versions import extract_versions, is_versioned
 
 ISOLATION = "transactions were checked for strict serializability; for weaker isolation levels, such as read committed, use Elle"
 
 
-def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> Judged:
+def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> TraceVerdicts:
     """Check a history against the model, or if that is None, against the one that its operations suggest."""
     all_entries = list(entries)
     if model is None and is_versioned(all_entries):
         model = MODELS["versioned-register"]
     has_versions = model is MODELS["versioned-register"]
     is_custom = model is not None and model not in MODELS.values()
-    history = operations_of(
-        path, with_versions(path, all_entries) if has_versions else all_entries, is_custom=is_custom, has_versions=has_versions
+    history = pair_operations(
+        path, extract_versions(path, all_entries) if has_versions else all_entries, is_custom=is_custom, has_versions=has_versions
     )
     if not history:
         raise InvalidInput(path, None, "expected an operation of a client that did not fail (:fail), found none")
     if model is None:
-        model = model_of(path, history, all_entries)
+        model = choose_model(path, history, all_entries)
     elif not is_custom:
         for operation in history:
             if not model.takes(operation.request, operation.answer):
                 raise InvalidInput(
                     path, operation.line, f"expected an operation of the model, got {all_entries[int(operation.call)]}"
                 )
-    result = judged(path, model, history, limits)
+    result = check_history_file(path, model, history, limits)
     if model is not MODELS["transactions"] or not result.properties:
         return result
     remark = "; ".join(filter(None, (result.remark, ISOLATION)))
     return result._replace(remark=remark, details=result.details | CheckDetails(isolation="strict-serializable"))
 
 
-def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
+def check_store_folder(folder: Path, model: Model | None, limits: Limits) -> TraceVerdicts:
     """Check each history of a folder. The result is that of the first violated one, or else of the first undecided one."""
-    results: dict[Path, Judged] = {}
-    for path in (histories := histories_in(folder)):
-        read = json_entries if ".json" in path.suffixes else edn_entries
-        entries = read(str(path), text_of(str(path), read_blocks(str(path), limits)))
-        results[path] = judge_entries(str(path), entries, model, limits)
+    results: dict[Path, TraceVerdicts] = {}
+    for path in (histories := find_histories(folder)):
+        read = read_json_entries if ".json" in path.suffixes else read_edn_entries
+        entries = read(str(path), decode_text(str(path), read_blocks(str(path), limits)))
+        results[path] = check_entries(str(path), entries, model, limits)
         if results[path].violations:
             break
     path, worst = min(results.items(), key=lambda item: (not item[1].violations, _holds(item[1])))
@@ -71,5 +71,5 @@ def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
     return worst._replace(events=events, remark="; ".join(filter(None, remarks)), files=[*map(str, histories)])
 
 
-def _holds(result: Judged) -> bool:
+def _holds(result: TraceVerdicts) -> bool:
     return result.properties.get(LINEARIZABLE) is Verdict.HOLDS

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.histories.model import shown
+from kubeproof.conformance.histories.model import format_edn
 
 MOST_NESTED = 100
 
@@ -22,7 +22,7 @@ _TOKEN = re.compile(
 _ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
 _ESCAPED = {"t": "\t", "r": "\r", "n": "\n", "b": "\b", "f": "\f"}
 _CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}", "#(": ")", "#[": "]"}
-_AROUND = ("[", "(")
+_OUTER_BRACKETS = ("[", "(")
 """Brackets around the values of a whole text."""
 _NAMED = {"nil": None, "true": True, "false": False}
 _NUMBER = re.compile(r"[+-]?\d+(?P<rest>(\.\d*)?([eE][+-]?\d+)?)[NM]?")
@@ -52,7 +52,7 @@ class Set(tuple[Any, ...]):
     __slots__ = ()
 
     def __repr__(self) -> str:
-        return f"#{{{' '.join(map(shown, self))}}}"
+        return f"#{{{' '.join(map(format_edn, self))}}}"
 
 
 class Map(dict[Any, Any]):
@@ -62,7 +62,7 @@ class Map(dict[Any, Any]):
         return hash(frozenset(self.items()))
 
     def __repr__(self) -> str:
-        return f"{{{', '.join(f'{shown(key)} {shown(value)}' for key, value in self.items())}}}"
+        return f"{{{', '.join(f'{format_edn(key)} {format_edn(value)}' for key, value in self.items())}}}"
 
 
 class NotEdn(Exception):
@@ -111,16 +111,16 @@ def read(text: str) -> Iterator[tuple[int, Any]]:
             closed = stack.pop()
             if _CLOSING.get(closed.bracket) != token[0]:
                 raise NotEdn(f"expected {_CLOSING.get(closed.bracket, 'a value')}, got {token[0]}", start)
-            if len(stack) == 1 and closed.bracket in _AROUND:
+            if len(stack) == 1 and closed.bracket in _OUTER_BRACKETS:
                 continue
             start = closed.at
-            value = _collection(closed)
+            value = _build_collection(closed)
         else:
-            value = _atom(kind, token[0])
+            value = _parse_atom(kind, token[0])
         if stack[-1].tags and stack[-1].tags.pop() == "#_":
             continue
         stack[-1].tags.clear()
-        if len(stack) == 1 or (len(stack) == 2 and stack[1].bracket in _AROUND):
+        if len(stack) == 1 or (len(stack) == 2 and stack[1].bracket in _OUTER_BRACKETS):
             yield start, value
         else:
             stack[-1].items.append(value)
@@ -128,7 +128,7 @@ def read(text: str) -> Iterator[tuple[int, Any]]:
         raise NotEdn(f"expected {_CLOSING[stack[-1].bracket]} before the end of the file", stack[-1].at)
 
 
-def _collection(closed: _Open) -> Any:
+def _build_collection(closed: _Open) -> Any:
     if closed.bracket == "#{":
         return Set(closed.items)
     if closed.bracket != "{":
@@ -139,9 +139,9 @@ def _collection(closed: _Open) -> Any:
     return Map(zip(keys, closed.items[1::2], strict=True))
 
 
-def _atom(kind: str, text: str) -> Any:
+def _parse_atom(kind: str, text: str) -> Any:
     if kind == "string":
-        return _ESCAPE.sub(lambda found: _unescaped(found[1]), text[1:-1]) if "\\" in text else text[1:-1]
+        return _ESCAPE.sub(lambda found: _unescape(found[1]), text[1:-1]) if "\\" in text else text[1:-1]
     if text in _NAMED:
         return _NAMED[text]
     if text.startswith(":"):
@@ -151,5 +151,5 @@ def _atom(kind: str, text: str) -> Any:
     return Symbol(text)
 
 
-def _unescaped(code: str) -> str:
+def _unescape(code: str) -> str:
     return chr(int(code[1:], 16)) if len(code) == 5 else _ESCAPED.get(code, code)

@@ -15,11 +15,11 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.histories import mutex
 from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation
-from kubeproof.conformance.histories.known import MODELS, model_for
-from kubeproof.conformance.histories.model import Model, shown
+from kubeproof.conformance.histories.known import MODELS, infer_model
+from kubeproof.conformance.histories.model import Model, format_edn
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, read
-from kubeproof.conformance.systems.jepsen.values import exact
+from kubeproof.conformance.systems.jepsen.values import make_exact
 
 TYPES = ("invoke", "ok", "fail", "info")
 READS = ("read", "get")
@@ -38,21 +38,21 @@ class Entry(NamedTuple):
     version: int | None = None
 
     def __str__(self) -> str:
-        return shortened(f":{self.function} {shown(self.value)}")
+        return shortened(f":{self.function} {format_edn(self.value)}")
 
 
 # ---- Jepsen's own log: process, type, function and value, separated by tabs
 
-_BEGUN = re.compile(r"jepsen\.util\W+\d+\s+:")
+_ENTRY_START = re.compile(r"jepsen\.util\W+\d+\s+:")
 _LOGGED = re.compile(r"jepsen\.util\W+(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
 
 
-def logged_entries(path: str, text: str) -> Iterator[Entry]:
+def read_log_entries(path: str, text: str) -> Iterator[Entry]:
     """Yield the entries in Jepsen's text log. Other lines are skipped."""
     for number, line in enumerate(text.split("\n"), 1):
         found = _LOGGED.search(line)
         if found is None:
-            if _BEGUN.search(line):
+            if _ENTRY_START.search(line):
                 raise InvalidInput(path, number, f"expected process, type, function and value, got {shortened(line)!r}")
             continue
         process, type_, function, value = found.groups()
@@ -68,12 +68,12 @@ def logged_entries(path: str, text: str) -> Iterator[Entry]:
 # ---- histories in EDN: a map for each entry
 
 
-def edn_entries(path: str, text: str) -> Iterator[Entry]:
+def read_edn_entries(path: str, text: str) -> Iterator[Entry]:
     """Yield the entries of a history in EDN. Those of the nemesis, which injects faults, are skipped."""
-    return entries_of(path, text, read(text))
+    return convert_entries(path, text, read(text))
 
 
-def entries_of(path: str, text: str, values: Iterable[tuple[int, Any]]) -> Iterator[Entry]:
+def convert_entries(path: str, text: str, values: Iterable[tuple[int, Any]]) -> Iterator[Entry]:
     """Convert the parsed values of a text, given with their positions, into entries with line numbers."""
     line = 1
     passed = 0
@@ -82,15 +82,15 @@ def entries_of(path: str, text: str, values: Iterable[tuple[int, Any]]) -> Itera
             line += text.count("\n", passed, at)
             passed = at
             if not isinstance(value, Map):
-                raise InvalidInput(path, line, f"expected a map with :process, :type and :f, got {shortened(shown(value))}")
-            entry = _entry(path, line, value)
+                raise InvalidInput(path, line, f"expected a map with :process, :type and :f, got {shortened(format_edn(value))}")
+            entry = _convert_entry(path, line, value)
             if entry is not None:
                 yield entry
     except NotEdn as error:
         raise InvalidInput(path, 1 + text.count("\n", 0, error.at), str(error)) from error
 
 
-def _entry(path: str, line: int, value: Map) -> Entry | None:
+def _convert_entry(path: str, line: int, value: Map) -> Entry | None:
     process: Any = value.get(Keyword("process"))
     type_: Any = value.get(Keyword("type"))
     function: Any = value.get(Keyword("f"))
@@ -105,7 +105,7 @@ def _entry(path: str, line: int, value: Map) -> Entry | None:
         ("f", function, "a keyword", isinstance(function, Keyword)),
     ):
         if not is_valid:
-            raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(shown(got))}")
+            raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(format_edn(got))}")
     if Keyword("key") in value:
         result = (value[Keyword("key")], result)
     return Entry(line, process, type_, function, result)
@@ -118,7 +118,9 @@ def _is_transaction(value: Any) -> bool:
 # ---- operations
 
 
-def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = False, has_versions: bool = False) -> list[Operation]:
+def pair_operations(
+    path: str, entries: Iterable[Entry], *, is_custom: bool = False, has_versions: bool = False
+) -> list[Operation]:
     """Pair invocations with their completions. Operations that have failed have not happened, and are omitted.
 
     `call` and `end` are positions in `entries`. A custom model gets Python's own values, and decides itself what the value of a
@@ -126,11 +128,11 @@ def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = Fals
     """
     operations: list[Operation] = []
     pending: dict[int, tuple[Entry, int]] = {}
-    all_entries = list(entries if is_custom else map(_with_exact_value, entries))
+    all_entries = list(entries if is_custom else map(_make_value_exact, entries))
     is_keyed = has_versions or any(map(_is_keyed, all_entries)) or (not is_custom and _are_all_keyed(all_entries))
     # The value of an invoked read is a copy of its result and must go, unless the workload passes keys as arguments.
     if not is_custom and (is_keyed or not any(map(_has_key_as_argument, all_entries))):
-        all_entries = [_without_result(path, entry, is_keyed) for entry in all_entries]
+        all_entries = [_strip_copied_result(path, entry, is_keyed) for entry in all_entries]
     for position, entry in enumerate(all_entries):
         invoked = pending.pop(entry.process, None)
         if invoked is not None:
@@ -140,44 +142,44 @@ def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = Fals
             if entry.type == "ok":
                 if not is_custom:
                     _require_same_arguments(path, invocation, entry, is_keyed)
-                response = True if entry.function == "cas" else _key_and_value(path, entry, is_keyed)[1]
+                response = True if entry.function == "cas" else _split_key(path, entry, is_keyed)[1]
                 if has_versions:
                     response = entry.version, response
-                operations.append(_operation(path, invocation, is_keyed, called, response, position))
+                operations.append(_make_operation(path, invocation, is_keyed, called, response, position))
             elif entry.type != "fail":  # This is :info, or a new invocation by a process that has crashed.
-                operations.append(_operation(path, invocation, is_keyed, called))
+                operations.append(_make_operation(path, invocation, is_keyed, called))
         elif entry.type in ("ok", "fail"):
             raise InvalidInput(path, entry.line, f"expected an invocation by process {entry.process} before its completion")
         if entry.type == "invoke":
             pending[entry.process] = entry, position
-    return operations + [_operation(path, invocation, is_keyed, called) for invocation, called in pending.values()]
+    return operations + [_make_operation(path, invocation, is_keyed, called) for invocation, called in pending.values()]
 
 
-def _with_exact_value(entry: Entry) -> Entry:
+def _make_value_exact(entry: Entry) -> Entry:
     """Return the entry with a value that is compared as in EDN. The functions within a transaction stay names."""
     if entry.function == "txn" and isinstance(entry.value, tuple):
-        steps = ((*step[:1], *exact(step[1:])) if isinstance(step, tuple) else step for step in entry.value)
+        steps = ((*step[:1], *make_exact(step[1:])) if isinstance(step, tuple) else step for step in entry.value)
         return entry._replace(value=tuple(steps))
-    return entry._replace(value=exact(entry.value))
+    return entry._replace(value=make_exact(entry.value))
 
 
 def _require_same_arguments(path: str, invocation: Entry, completion: Entry, is_keyed: bool) -> None:
     """Raise InvalidInput if a completion names other keys or written values than its invocation. It may omit a value."""
-    key, sent = _key_and_value(path, invocation, is_keyed)
-    other_key, repeated = _key_and_value(path, completion, is_keyed)
+    key, sent = _split_key(path, invocation, is_keyed)
+    other_key, repeated = _split_key(path, completion, is_keyed)
     if invocation.function == "txn":
-        is_same = _without_reads(sent) == _without_reads(repeated)
+        is_same = _strip_read_values(sent) == _strip_read_values(repeated)
     else:
-        accepted = (sent, None, exact(True)) if invocation.function == "cas" else (sent, None)
+        accepted = (sent, None, make_exact(True)) if invocation.function == "cas" else (sent, None)
         is_same = invocation.function not in WRITES or repeated in accepted
     if key != other_key or not is_same:
-        expected = shortened(shown(invocation.value))
-        got = shortened(shown(completion.value))
+        expected = shortened(format_edn(invocation.value))
+        got = shortened(format_edn(completion.value))
         problem = f":value: expected the completion of :{invocation.function} {expected} (line {invocation.line}), got {got}"
         raise InvalidInput(path, completion.line, problem)
 
 
-def _without_reads(steps: Any) -> Any:
+def _strip_read_values(steps: Any) -> Any:
     """Return a transaction without the values that it has read."""
     if not isinstance(steps, tuple):
         return steps
@@ -213,28 +215,30 @@ def _has_key_as_argument(entry: Entry) -> bool:
     return entry.type == "invoke" and (entry.function, count) in (("write", 2), ("cas", 3), ("delete", 1))
 
 
-def _without_result(path: str, entry: Entry, is_keyed: bool) -> Entry:
+def _strip_copied_result(path: str, entry: Entry, is_keyed: bool) -> Entry:
     """Return the entry without the result that Knossos copies into the invocation of a read."""
     if entry.type != "invoke" or (is_keyed and not is_pair(entry.value)):
         return entry
-    key, value = _key_and_value(path, entry, is_keyed)
+    key, value = _split_key(path, entry, is_keyed)
     if entry.function in mutex.FUNCTIONS and value is not None:  # it could name the lock as well as its holder
-        raise InvalidInput(path, entry.line, f":value: expected nil or [lock nil], got {shortened(shown(entry.value))}")
+        raise InvalidInput(path, entry.line, f":value: expected nil or [lock nil], got {shortened(format_edn(entry.value))}")
     if entry.function == "read" or (entry.function == "get" and is_keyed):
         return entry._replace(value=(*key, None) if is_keyed else None)
     return entry
 
 
-def _key_and_value(path: str, entry: Entry, is_keyed: bool) -> tuple[tuple[Any, ...], Any]:
+def _split_key(path: str, entry: Entry, is_keyed: bool) -> tuple[tuple[Any, ...], Any]:
     if not is_keyed:
         return (), entry.value
     if not is_pair(entry.value):
-        raise InvalidInput(path, entry.line, f":value: expected a key and a value, got {shortened(shown(entry.value))}")
+        raise InvalidInput(path, entry.line, f":value: expected a key and a value, got {shortened(format_edn(entry.value))}")
     return (entry.value[0],), entry.value[1]
 
 
-def _operation(path: str, entry: Entry, is_keyed: bool, called: int, response: Any = UNKNOWN, end: float = NEVER) -> Operation:
-    key, value = _key_and_value(path, entry, is_keyed)
+def _make_operation(
+    path: str, entry: Entry, is_keyed: bool, called: int, response: Any = UNKNOWN, end: float = NEVER
+) -> Operation:
+    key, value = _split_key(path, entry, is_keyed)
     arguments = value
     if value is None:
         arguments = ()
@@ -243,18 +247,18 @@ def _operation(path: str, entry: Entry, is_keyed: bool, called: int, response: A
     return Operation(entry.process, (entry.function, *key, *arguments), response, called, end, entry.line)
 
 
-def model_of(path: str, history: History, entries: Sequence[Entry]) -> Model:
+def choose_model(path: str, history: History, entries: Sequence[Entry]) -> Model:
     """Return the built-in model that fits the history. Raises InvalidInput, with the first operation that fits none."""
-    model = model_for(history)
+    model = infer_model(history)
     if model is None:
-        wrong = next((operation for operation in history if model_for([operation]) is None), history[-1])
+        wrong = next((operation for operation in history if infer_model([operation]) is None), history[-1])
         known = ", ".join(MODELS)
         problem = f"expected operations of one of the models {known}, got {entries[int(wrong.call)]}; --model names another"
         raise InvalidInput(path, wrong.line, problem)
     return model
 
 
-def text_of(path: str, blocks: Iterable[bytes]) -> str:
+def decode_text(path: str, blocks: Iterable[bytes]) -> str:
     """Return the whole text of a file. Raises InvalidInput unless it is UTF-8."""
     data = b"".join(blocks)
     try:

@@ -14,57 +14,59 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.run.format import FolderFormat, Judged, WholeFormat
+from kubeproof.conformance.run.format import FolderFormat, TraceVerdicts, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.jepsen.store import histories_in
+from kubeproof.conformance.systems.jepsen.store import find_histories
 
 if TYPE_CHECKING:
     from kubeproof.conformance.histories import Model
     from kubeproof.conformance.systems.jepsen.entries import Entry
 
 
-def _judge(
+def _check_file(
     read: Callable[[str, str], Iterator[Entry]], model: Model | None, path: str, blocks: Iterator[bytes], limits: Limits
-) -> Judged:
-    from kubeproof.conformance.systems.jepsen.check import judge_entries
-    from kubeproof.conformance.systems.jepsen.entries import text_of
+) -> TraceVerdicts:
+    from kubeproof.conformance.systems.jepsen.check import check_entries
+    from kubeproof.conformance.systems.jepsen.entries import decode_text
 
-    return judge_entries(path, read(path, text_of(path, blocks)), model, limits)
-
-
-def _format(name: str, recognises: Callable[[bytes], bool], read: Any, begins: str, **more: Any) -> WholeFormat:
-    def with_model(model: Any) -> WholeFormat:
-        return WholeFormat(name, recognises, partial(_judge, read, model), begins, with_model, **more)
-
-    return with_model(None)
+    return check_entries(path, read(path, decode_text(path, blocks)), model, limits)
 
 
-def _store(model: Model | None) -> FolderFormat:
-    def judge(folder: Path, limits: Limits) -> Judged:
-        from kubeproof.conformance.systems.jepsen.check import judge_store
+def _make_format(name: str, recognises: Callable[[bytes], bool], read: Any, begins: str, **more: Any) -> WholeFormat:
+    def bind_model(model: Any) -> WholeFormat:
+        return WholeFormat(name, recognises, partial(_check_file, read, model), begins, bind_model, **more)
 
-        return judge_store(folder, model, limits)
+    return bind_model(None)
+
+
+def _make_store_format(model: Model | None) -> FolderFormat:
+    def check(folder: Path, limits: Limits) -> TraceVerdicts:
+        from kubeproof.conformance.systems.jepsen.check import check_store_folder
+
+        return check_store_folder(folder, model, limits)
 
     contains = "history.edn (a store of Jepsen or Maelstrom)"
-    return FolderFormat("jepsen-store", lambda folder, _: bool(histories_in(folder)), judge, contains, with_model=_store)
+    return FolderFormat(
+        "jepsen-store", lambda folder, _: bool(find_histories(folder)), check, contains, with_model=_make_store_format
+    )
 
 
-def _log(path: str, text: str) -> Iterator[Entry]:
-    from kubeproof.conformance.systems.jepsen.entries import logged_entries
+def _read_log(path: str, text: str) -> Iterator[Entry]:
+    from kubeproof.conformance.systems.jepsen.entries import read_log_entries
 
-    return logged_entries(path, text)
-
-
-def _edn(path: str, text: str) -> Iterator[Entry]:
-    from kubeproof.conformance.systems.jepsen.entries import edn_entries
-
-    return edn_entries(path, text)
+    return read_log_entries(path, text)
 
 
-def _json(path: str, text: str) -> Iterator[Entry]:
-    from kubeproof.conformance.systems.jepsen.json_entries import json_entries
+def _read_edn(path: str, text: str) -> Iterator[Entry]:
+    from kubeproof.conformance.systems.jepsen.entries import read_edn_entries
 
-    return json_entries(path, text)
+    return read_edn_entries(path, text)
+
+
+def _read_json(path: str, text: str) -> Iterator[Entry]:
+    from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
+
+    return read_json_entries(path, text)
 
 
 def _is_logged(line: bytes) -> bool:
@@ -91,9 +93,9 @@ def _is_json(start: bytes) -> bool:
 
 
 FORMATS = (
-    _format("porcupine-etcd", _is_logged, _log, "jepsen.util and :invoke (the log of a Jepsen test)"),
-    _format("porcupine-kv", lambda line: _is_edn(line) and b":key" in line, _edn, "{:process (a history in EDN)"),
-    _format("jepsen-edn", _is_edn, _edn, "{:process (a history in EDN)", accepts=_is_indented_edn),
-    _format("jepsen-json", _is_json, _json, '"process" (a history in JSON)', recognises_start=_is_json),
-    _store(None),
+    _make_format("porcupine-etcd", _is_logged, _read_log, "jepsen.util and :invoke (the log of a Jepsen test)"),
+    _make_format("porcupine-kv", lambda line: _is_edn(line) and b":key" in line, _read_edn, "{:process (a history in EDN)"),
+    _make_format("jepsen-edn", _is_edn, _read_edn, "{:process (a history in EDN)", accepts=_is_indented_edn),
+    _make_format("jepsen-json", _is_json, _read_json, '"process" (a history in JSON)', recognises_start=_is_json),
+    _make_store_format(None),
 )

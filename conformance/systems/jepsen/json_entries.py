@@ -12,14 +12,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from kubeproof.conformance.systems.jepsen.edn import MOST_NESTED, Keyword, Map, NotEdn
-from kubeproof.conformance.systems.jepsen.entries import Entry, entries_of
+from kubeproof.conformance.systems.jepsen.entries import Entry, convert_entries
 
 _BETWEEN = re.compile(r"[\s,]*")
 
 
-def json_entries(path: str, text: str) -> Iterator[Entry]:
+def read_json_entries(path: str, text: str) -> Iterator[Entry]:
     """Yield the entries of a history in JSON. Those of the nemesis, which injects faults, are skipped."""
-    return entries_of(path, text, _read(text))
+    return convert_entries(path, text, _read(text))
 
 
 def _read(text: str) -> Iterator[tuple[int, Any]]:
@@ -27,14 +27,14 @@ def _read(text: str) -> Iterator[tuple[int, Any]]:
     decoder = json.JSONDecoder()
     at = 0
     is_in_array = False
-    while (at := _after_separators(text, at)) < len(text):
+    while (at := _skip_separators(text, at)) < len(text):
         if text[at] == ("]" if is_in_array else "["):
             at = at + 1
             is_in_array = not is_in_array
             continue
         try:
             decoded, end = decoder.raw_decode(text, at)
-            value = _as_edn(decoded, 0)
+            value = _convert_to_edn(decoded, 0)
         except RecursionError as error:
             raise NotEdn(f"expected at most {MOST_NESTED} nested collections", at) from error
         except ValueError as error:
@@ -50,16 +50,16 @@ def _read(text: str) -> Iterator[tuple[int, Any]]:
         raise NotEdn("expected ] before the end of the file", len(text.rstrip()))
 
 
-def _after_separators(text: str, at: int) -> int:
+def _skip_separators(text: str, at: int) -> int:
     found = _BETWEEN.match(text, at)
     return found.end() if found else at
 
 
-def _as_edn(value: Any, depth: int) -> Any:
+def _convert_to_edn(value: Any, depth: int) -> Any:
     if depth > MOST_NESTED:
         raise RecursionError
     if isinstance(value, list):
-        return tuple(_as_edn(item, depth + 1) for item in value)
+        return tuple(_convert_to_edn(item, depth + 1) for item in value)
     if isinstance(value, dict):
-        return Map((name, _as_edn(item, depth + 1)) for name, item in value.items())
+        return Map((name, _convert_to_edn(item, depth + 1)) for name, item in value.items())
     return value

@@ -10,29 +10,29 @@ from pathlib import Path
 NAMES = ("history.edn", "history.edn.gz", "history.json", "history.json.gz")
 
 
-def histories_in(folder: Path) -> list[Path]:
+def find_histories(folder: Path) -> list[Path]:
     """Return the history of a test, or those of all tests in a store. Links such as `latest` add no duplicates.
 
     A test's own subfolders, such as `independent`, only repeat parts of its history, and are skipped.
     """
-    if own := _history_of(folder):
+    if own := _find_history(folder):
         return [own]
     if any(path.is_file() for path in folder.glob("[!.]*")):  # a store has only folders, so these are other recordings
         return []
     found: dict[Path, Path] = {}
-    for child in sorted(folder.glob("[!.]*"), key=_links_last):
+    for child in sorted(folder.glob("[!.]*"), key=_rank_links_last):
         tests = [child]
-        if not _history_of(child):
-            tests = sorted(child.glob("[!.]*"), key=_links_last)
+        if not _find_history(child):
+            tests = sorted(child.glob("[!.]*"), key=_rank_links_last)
         for test in tests:
-            if history := _history_of(test):
+            if history := _find_history(test):
                 found.setdefault(history.resolve(), history)
     return [*found.values()]
 
 
-def _links_last(path: Path) -> tuple[bool, Path]:
+def _rank_links_last(path: Path) -> tuple[bool, Path]:
     return path.is_symlink(), path
 
 
-def _history_of(test: Path) -> Path | None:
+def _find_history(test: Path) -> Path | None:
     return next((path for name in NAMES for path in test.glob(name) if path.is_file()), None)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from kubeproof.conformance.histories.model import shown
+from kubeproof.conformance.histories.model import format_edn
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, Set, Symbol
 
 
@@ -23,15 +23,15 @@ class Literal:
         return self.text
 
 
-def exact(value: Any) -> Any:
+def make_exact(value: Any) -> Any:
     """Return the value with a Literal for each part that Python would confuse with another."""
     match value:
         case bool() | float() | Keyword() | Symbol():
-            return Literal(shown(value))
+            return Literal(format_edn(value))
         case Set():
-            return Literal(f"#{{{' '.join(sorted(shown(exact(item)) for item in value))}}}")
+            return Literal(f"#{{{' '.join(sorted(format_edn(make_exact(item)) for item in value))}}}")
         case tuple():
-            return tuple(map(exact, value))
+            return tuple(map(make_exact, value))
         case Map():
-            return Map((exact(key), exact(item)) for key, item in value.items())
+            return Map((make_exact(key), make_exact(item)) for key, item in value.items())
     return value

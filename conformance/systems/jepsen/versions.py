@@ -24,10 +24,10 @@ def is_versioned(entries: Sequence[Entry]) -> bool:
     return all(_has_version(*call) for call in values) and any(value[0] is None for _, value in values)
 
 
-def with_versions(path: str, entries: Sequence[Entry]) -> list[Entry]:
+def extract_versions(path: str, entries: Sequence[Entry]) -> list[Entry]:
     """Return the entries with the values `[key value]`, and their versions apart. A single register gets the key nil."""
     has_keys = _has_keys(entries)
-    return [_with_version(path, entry, has_keys) if entry.type in ("invoke", "ok") else entry for entry in entries]
+    return [_extract_version(path, entry, has_keys) if entry.type in ("invoke", "ok") else entry for entry in entries]
 
 
 def _has_keys(entries: Sequence[Entry]) -> bool:
@@ -40,7 +40,7 @@ def _has_version(function: str, value: Any) -> bool:
     return function in ("read", "write") or (function == "cas" and is_pair(value[1]))
 
 
-def _with_version(path: str, entry: Entry, has_keys: bool) -> Entry:
+def _extract_version(path: str, entry: Entry, has_keys: bool) -> Entry:
     keyed = entry.value if has_keys else (None, entry.value)
     if is_pair(keyed) and entry.function == "read" and keyed[1] is None:
         return entry._replace(value=keyed)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from typing import Any
 
-from kubeproof.conformance.run.names import unknown_key, unknown_value
+from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver import schema
@@ -47,17 +47,17 @@ class Invariant:
     line: int | None = None
     field: str = ""
     kinds: tuple[Kind, ...] = ()
-    """The kinds that it reads, in the order of the expression. `resolved` finds them."""
+    """The kinds that it reads, in the order of the expression. `resolve` finds them."""
 
     @property
     def names(self) -> tuple[str, ...]:
         """The arguments of objects()."""
-        return _compiled(self.expression)[1]
+        return _compile(self.expression)[1]
 
     @property
     def is_about_each(self) -> bool:
         """Whether it has the form objects(KIND).all(...), and reads no objects otherwise."""
-        tree = _tree(self.expression)[0]
+        tree = _parse(self.expression)[0]
         reads = [node for node in tree.walk() if node.kind == "variable" and node.name.startswith(FUNCTION + "(")]
         return tree.kind == "loop" and reads == tree.parts[:1] and tree.parts[1].value is True
 
@@ -66,8 +66,8 @@ class Invariant:
 
         `kept` maps each field to its own kept fields, to a list with those of its items, or to None if all of it is kept.
         """
-        shapes = {_variable(name): types.list_of(_shape_of_kept(kept)) for name in self.names}
-        tree = _tree(self.expression)[0]
+        shapes = {_name_variable(name): types.list_of(_convert_kept_fields(kept)) for name in self.names}
+        tree = _parse(self.expression)[0]
         if any((node.kind, node.name) == ("call", "dyn") for node in tree.walk()):
             return False
         try:
@@ -78,40 +78,42 @@ class Invariant:
 
     def may_read(self, field: str, key: str | None = None) -> bool:
         """Whether it names a field, and either names a key in it or computes some key."""
-        nodes = [*_tree(self.expression)[0].walk()]
+        nodes = [*_parse(self.expression)[0].walk()]
         names = {node.name for node in nodes if node.kind == "select"}
         names |= {node.value for node in nodes if isinstance(node.value, str)}
         return field in names and (key is None or key in names or any(map(_computes_key, nodes)))
 
-    def resolved(self, kinds: Iterable[Kind]) -> Invariant:
+    def resolve(self, kinds: Iterable[Kind]) -> Invariant:
         """Find the kinds that the expression names among these, and check its fields. Raises InvalidInput."""
         known = [*kinds]
         # The core group comes last, so that `events` means what it means to kubectl.
-        by_name = {name: kind for kind in sorted(known, key=lambda kind: not kind.group) for name in _names(kind)}
+        by_name = {name: kind for kind in sorted(known, key=lambda kind: not kind.group) for name in _list_names(kind)}
         found = {}
-        for name in _compiled(self.expression)[1]:
+        for name in _compile(self.expression)[1]:
             if name.lower() not in by_name:
-                raise self.invalid(f"{FUNCTION}(): {unknown_value(name, dict.fromkeys(kind.plural for kind in known))}")
+                raise self.make_error(
+                    f"{FUNCTION}(): {explain_unknown_value(name, dict.fromkeys(kind.plural for kind in known))}"
+                )
             found[name] = by_name[name.lower()]
-        if problem := _unknown_field(self.expression, found):
-            raise self.invalid(problem)
+        if problem := _find_unknown_field(self.expression, found):
+            raise self.make_error(problem)
         # Strategies have functions, which another process cannot receive.
         return replace(self, kinds=tuple(Kind(*kind[:4], namespaced=kind.namespaced) for kind in found.values()))
 
     def holds(self, objects: Callable[[Kind], Sequence[Object]]) -> bool:
         """Evaluate the expression on the objects of each kind. Raises InvalidInput if it is neither true nor false."""
-        program, names = _compiled(self.expression)
-        variables = {_variable(name): [*objects(kind)] for name, kind in zip(names, self.kinds, strict=True)}
+        program, names = _compile(self.expression)
+        variables = {_name_variable(name): [*objects(kind)] for name, kind in zip(names, self.kinds, strict=True)}
         try:
             value = program.evaluate(variables, Budget())
         except EvaluationError as error:
             hint = OPTIONAL_FIELD if "no such key" in str(error) else ""
-            raise self.invalid(f"the expression fails: {error}{hint}") from None
+            raise self.make_error(f"the expression fails: {error}{hint}") from None
         if not isinstance(value, bool):
-            raise self.invalid(f"expected true or false, got a value of type {type_of(value)}")
+            raise self.make_error(f"expected true or false, got a value of type {type_of(value)}")
         return value
 
-    def invalid(self, problem: str) -> InvalidInput:
+    def make_error(self, problem: str) -> InvalidInput:
         """Return an error that points to where the expression is written."""
         return InvalidInput(self.file, self.line, f"{self.field or self.name}: {shortened(problem)}")
 
@@ -129,14 +131,14 @@ def read_invariants(
     for name, given in (value or {}).items():
         invariant = Invariant(name, "", False, file, line_of(name), f"{field}.{name}".lstrip("."))
         if not (isinstance(name, str) and NAME.fullmatch(name)):
-            raise invariant.invalid("expected a name that starts with a letter and has only letters, digits, _ and -")
+            raise invariant.make_error("expected a name that starts with a letter and has only letters, digits, _ and -")
         if name in taken:
-            raise invariant.invalid("expected another name: a built-in property has this one")
-        found.append(_with_expression(invariant, given, line_of))
+            raise invariant.make_error("expected another name: a built-in property has this one")
+        found.append(_read_expression(invariant, given, line_of))
     return tuple(found)
 
 
-def invariants_in_options(always: Iterable[str], eventually: Iterable[str]) -> tuple[Invariant, ...]:
+def parse_invariant_options(always: Iterable[str], eventually: Iterable[str]) -> tuple[Invariant, ...]:
     """Read the values of --always and --eventually. Raises InvalidInput."""
     found: list[Invariant] = []
     for when, texts in ((ALWAYS, always), (EVENTUALLY, eventually)):
@@ -148,35 +150,35 @@ def invariants_in_options(always: Iterable[str], eventually: Iterable[str]) -> t
     return tuple(found)
 
 
-def _with_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invariant:
+def _read_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invariant:
     if isinstance(given, Mapping):
         if len(given) != 1:
-            raise invariant.invalid(f"expected either {ALWAYS} or {EVENTUALLY}, got {len(given)} fields")
+            raise invariant.make_error(f"expected either {ALWAYS} or {EVENTUALLY}, got {len(given)} fields")
         [(when, given)] = given.items()
         line = line_of(invariant.name, when)
         field = f"{invariant.field}.{when}"
         invariant = replace(invariant, is_eventual=when == EVENTUALLY, line=line, field=field)
         if when not in (ALWAYS, EVENTUALLY):
-            raise invariant.invalid(unknown_key(str(when), (ALWAYS, EVENTUALLY)))
+            raise invariant.make_error(explain_unknown_key(str(when), (ALWAYS, EVENTUALLY)))
     if not (isinstance(given, str) and given.strip()):
-        raise invariant.invalid(f"expected an expression in CEL, such as {EXAMPLE}")
+        raise invariant.make_error(f"expected an expression in CEL, such as {EXAMPLE}")
     try:
-        program, _ = _compiled(given)
+        program, _ = _compile(given)
     except CompileError as error:
-        raise invariant.invalid(str(error).partition("\n")[0].removeprefix("ERROR: <input>:")) from None
+        raise invariant.make_error(str(error).partition("\n")[0].removeprefix("ERROR: <input>:")) from None
     if program.type not in (types.BOOL, types.DYN):
-        raise invariant.invalid(f"expected an expression that is true or false, got one of type {program.type}")
+        raise invariant.make_error(f"expected an expression that is true or false, got one of type {program.type}")
     return replace(invariant, expression=given)
 
 
 @lru_cache(256)
-def _compiled(expression: str) -> tuple[Program, tuple[str, ...]]:
+def _compile(expression: str) -> tuple[Program, tuple[str, ...]]:
     """Compile an expression for untyped objects. Return the program and the kinds that it names. Raises CompileError."""
-    tree, names = _tree(expression)
-    return checked(LIBRARIES, tree, {_variable(name): types.list_of(types.DYN) for name in names}), names
+    tree, names = _parse(expression)
+    return checked(LIBRARIES, tree, {_name_variable(name): types.list_of(types.DYN) for name in names}), names
 
 
-def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
+def _parse(expression: str) -> tuple[Node, tuple[str, ...]]:
     """Parse an expression, and make a variable of each call of objects(). So all kinds are known before anything runs."""
     tree = parse(expression)
     names = {}
@@ -185,7 +187,7 @@ def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
             if len(node.parts) != 1 or not isinstance(name := node.parts[0].value, str):
                 raise CompileError(f'{FUNCTION}(): expected one kind in quotes, such as {FUNCTION}("pods")')
             node.kind = "variable"
-            node.name = _variable(name)
+            node.name = _name_variable(name)
             node.parts = []
             names[name] = True
     return tree, tuple(names)
@@ -198,37 +200,37 @@ def _computes_key(node: Node) -> bool:
     return node.name in ("_[_]", "_[?_]") and node.parts[1].kind != "literal"
 
 
-def _variable(name: str) -> str:
+def _name_variable(name: str) -> str:
     return f'{FUNCTION}("{name}")'
 
 
-def _names(kind: Kind) -> Iterator[str]:
+def _list_names(kind: Kind) -> Iterator[str]:
     """Yield the names by which kubectl knows a kind."""
     for name in (kind.plural, kind.singular, *kind.short_names):
         yield from (name, f"{name}.{kind.group}", f"{name}.{kind.version}.{kind.group}")
 
 
-def _unknown_field(expression: str, kinds: Mapping[str, Kind]) -> str | None:
+def _find_unknown_field(expression: str, kinds: Mapping[str, Kind]) -> str | None:
     """Find a field that its built-in kind lacks. Under has(), a misspelt one would be absent for ever, and nothing would fail."""
-    shapes = {name: _shape(schema.type_of(kind.api_version, kind.name)) for name, kind in kinds.items()}
+    shapes = {name: _convert_schema(schema.type_of(kind.api_version, kind.name)) for name, kind in kinds.items()}
     try:
-        checked(LIBRARIES, _tree(expression)[0], {_variable(name): types.list_of(shape) for name, shape in shapes.items()})
+        checked(LIBRARIES, _parse(expression)[0], {_name_variable(name): types.list_of(shape) for name, shape in shapes.items()})
     except CompileError as error:
         # Any other error comes from treating an object as a map, which works when the expression runs.
         return str(error) if str(error).startswith("undefined field") else None
     return None
 
 
-def _shape_of_kept(kept: Any, name: str = "object") -> types.Type:
+def _convert_kept_fields(kept: Any, name: str = "object") -> types.Type:
     if kept is None:
         return types.DYN
     if isinstance(kept, list):
-        return types.list_of(_shape_of_kept(kept[0], name))
-    return types.object_of(name, {field: _shape_of_kept(inner, f"{name}.{field}") for field, inner in kept.items()})
+        return types.list_of(_convert_kept_fields(kept[0], name))
+    return types.object_of(name, {field: _convert_kept_fields(inner, f"{name}.{field}") for field, inner in kept.items()})
 
 
 @cache
-def _shape(type_: schema.Type | None) -> types.Type:
+def _convert_schema(type_: schema.Type | None) -> types.Type:
     """Convert a schema to a CEL type that has its fields at any depth, with untyped leaves.
 
     JSONSchemaProps is left untyped, because it is recursive.
@@ -236,6 +238,10 @@ def _shape(type_: schema.Type | None) -> types.Type:
     if type_ is None or type_.is_open or type_.name.endswith("JSONSchemaProps"):
         return types.DYN
     if type_.element is not None:
-        return types.map_of(types.STRING, _shape(type_.element)) if type_.is_map else types.list_of(_shape(type_.element))
-    fields = {name: _shape(field.type) for name, field in type_.fields.items()}
+        return (
+            types.map_of(types.STRING, _convert_schema(type_.element))
+            if type_.is_map
+            else types.list_of(_convert_schema(type_.element))
+        )
+    fields = {name: _convert_schema(field.type) for name, field in type_.fields.items()}
     return types.object_of(type_.name, fields) if fields else types.DYN

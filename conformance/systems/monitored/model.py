@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property, Step
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.systems.monitored.election import candidates, electors
 from kubeproof.conformance.systems.monitored.etcd import cluster, server, store
 from kubeproof.conformance.systems.monitored.monitor import Monitor, Rule, Violated
@@ -76,12 +76,12 @@ class Executions:
         Further seeds and steps are moves beyond the bounds, so that each result says that it is about a sample.
         """
         if state.seed:
-            following = self._path(state.seed)[state.transitions : state.transitions + 1]
+            following = self._get_path(state.seed)[state.transitions : state.transitions + 1]
             return [Move("step", after) for after in following] or [Move("step", state, beyond=STEPS)]
         moves = [Move("seed", state, beyond=SEEDS)]
         for seed in range(1, self._seeds + 1):
-            moves.append(Move("seed", self._path(seed)[0]))
-            if self._path(seed)[-1].violated:
+            moves.append(Move("seed", self._get_path(seed)[0]))
+            if self._get_path(seed)[-1].violated:
                 break
         return moves
 
@@ -91,18 +91,18 @@ class Executions:
 
     def step(self, _component: int, state: Any, event: Any) -> Step:
         """Take the next transition."""
-        return Step(self._path(event.argument)[state.transitions])
+        return Step(self._get_path(event.argument)[state.transitions])
 
     def receive(self, _component: int, _state: Any, _message: Message) -> None:
         """There are no messages."""
 
-    def _path(self, seed: int) -> list[Position]:
+    def _get_path(self, seed: int) -> list[Position]:
         if seed not in self._paths:
-            with without_collector():
-                self._paths[seed] = self._executed(seed)
+            with pause_collector():
+                self._paths[seed] = self._execute(seed)
         return self._paths[seed]
 
-    def _executed(self, seed: int) -> list[Position]:
+    def _execute(self, seed: int) -> list[Position]:
         monitor = Monitor()
         monitor.step("environment", f"chooses seed {seed}")
         try:
@@ -126,10 +126,10 @@ def model(subject: str = "etcd-cluster", seeds: int = 1, steps: int = 1000) -> M
         Executions(chosen, seeds, steps),
         (subject,),
         messages_max=0,
-        always=tuple(map(_never_violated, chosen.rules)),
+        always=tuple(map(_make_invariant, chosen.rules)),
         sometimes=(
-            *(_reached(rule, f"{rule.id}_is_tested") for rule in tested),
-            *(_reached(situation, situation.id) for situation in chosen.situations),
+            *(_make_witness(rule, f"{rule.id}_is_tested") for rule in tested),
+            *(_make_witness(situation, situation.id) for situation in chosen.situations),
         ),
         describe=lambda state: str(state.last.sentence),
         narrate=_narrate,
@@ -138,11 +138,11 @@ def model(subject: str = "etcd-cluster", seeds: int = 1, steps: int = 1000) -> M
     )
 
 
-def _never_violated(rule: Rule) -> Property:
+def _make_invariant(rule: Rule) -> Property:
     return Property(rule.id, rule.sentence, lambda state: state.violated != rule.id)
 
 
-def _reached(rule: Rule, name: str) -> Property:
+def _make_witness(rule: Rule, name: str) -> Property:
     return Property(name, rule.sentence, lambda state: rule.id in state.reached)
 
 

@@ -33,7 +33,7 @@ class Fault(NamedTuple):
     cut: frozenset[frozenset[int]] = frozenset()
 
 
-def _faults(tick: int) -> Iterator[Fault]:
+def _generate_faults(tick: int) -> Iterator[Fault]:
     yield from (Fault(f"restart {member}", tick, restarts=member) for member in (1, 2))
     yield Fault("cut 1 from 3", tick, cut=frozenset([frozenset([1, 3])]))
     yield Fault("isolate 1", tick, cut=frozenset([frozenset([1, 2]), frozenset([1, 3])]))
@@ -81,7 +81,9 @@ class Member:
     def restart(self) -> None:
         """Start from what is stored."""
         timing: dict[str, Any] = {"election_tick": ELECTION_TICKS, "heartbeat_tick": 1, "check_quorum": True}
-        self._node = RawNode(Config(id=self._id, storage=self._storage, draw_election_timeout=self._timeout, **timing))
+        self._node = RawNode(
+            Config(id=self._id, storage=self._storage, draw_election_timeout=self._draw_election_timeout, **timing)
+        )
 
     def handle(self, message: Message | None) -> Turn:
         """Handle a message or a tick, and store what must be stored."""
@@ -99,11 +101,11 @@ class Member:
             self._node.advance()
         return Turn(self._id, message, before, self.standing, tuple(sent))
 
-    def _timeout(self, least: int) -> int:
+    def _draw_election_timeout(self, least: int) -> int:
         return least + (0, 2, 1)[self._id - 1]  # 3 campaigns before 2 would, so that 2 must ignore it or vote
 
 
-def execution(fault: Fault) -> Iterator[list[Turn]]:
+def run_with_fault(fault: Fault) -> Iterator[list[Turn]]:
     """Run a new cluster with one fault, and yield the turns of each tick."""
     members = {id_: Member(id_) for id_ in IDS}
     for tick in range(TICKS):
@@ -125,10 +127,10 @@ class Clocks:
     @cached_property
     def _executions(self) -> dict[Fault, list[list[Turn]]]:
         # A leader checks its quorum once in an election timeout, so a fault comes at each tick of that period.
-        faults = [fault for tick in range(ELECTION_TICKS + 1, 2 * ELECTION_TICKS + 1) for fault in _faults(tick)]
-        return {fault: [*execution(fault)] for fault in (Position().fault, *faults)}
+        faults = [fault for tick in range(ELECTION_TICKS + 1, 2 * ELECTION_TICKS + 1) for fault in _generate_faults(tick)]
+        return {fault: [*run_with_fault(fault)] for fault in (Position().fault, *faults)}
 
-    def turns(self, state: Position) -> list[list[Turn]]:
+    def get_turns(self, state: Position) -> list[list[Turn]]:
         """Return the turns of each tick that has led to a state."""
         return self._executions[state.fault][: state.ticks]
 
@@ -153,7 +155,7 @@ class Clocks:
         """There are no other components."""
 
 
-def _steps_down(state: Position) -> bool:
+def _steps_down_in_time(state: Position) -> bool:
     is_isolated = len(state.fault.cut) == len(IDS) - 1
     is_overdue = is_isolated and state.ticks >= state.fault.tick + 2 * ELECTION_TICKS
     return not (is_overdue and state.members[0].leads)
@@ -161,7 +163,9 @@ def _steps_down(state: Position) -> bool:
 
 def model() -> Model:
     """Build the model."""
-    steps_down = Property("steps_down_in_time", "A leader without a quorum steps down within two election timeouts.", _steps_down)
+    steps_down = Property(
+        "steps_down_in_time", "A leader without a quorum steps down within two election timeouts.", _steps_down_in_time
+    )
     succeeded = Property(
         "a_successor", "Another member is leader.", lambda state: any(other.leads for other in state.members[1:])
     )

@@ -31,11 +31,11 @@ class Follower(NamedTuple):
     acknowledged: int = 1
 
 
-def _entries(log: tuple[int, ...], after: int) -> tuple[Entry, ...]:
+def _build_entries(log: tuple[int, ...], after: int) -> tuple[Entry, ...]:
     return tuple([Entry(term, index) for index, term in enumerate(log, 1) if index > after])
 
 
-def _earlier_logs() -> Iterator[tuple[int, ...]]:
+def _generate_earlier_logs() -> Iterator[tuple[int, ...]]:
     """Yield the logs of earlier terms that agree with the leader's up to each entry that they share with it."""
     for length in range(len(LOG) + 1):
         for rest in combinations_with_replacement(range(1, TERM), length):
@@ -56,11 +56,11 @@ class Appends:
     def events(self, _component: int, state: Any) -> Iterator[Event]:
         """Yield the logs, and then each slice of the leader's log with each commit index."""
         if not state.log:
-            yield from (Event("start", log) for log in _earlier_logs())
+            yield from (Event("start", log) for log in _generate_earlier_logs())
             return
         indexes = range(1, len(LOG) + 1)
         for (after, last), commit in product(combinations_with_replacement(indexes, 2), indexes):
-            entries = _entries(LOG[:last], after)
+            entries = _build_entries(LOG[:last], after)
             yield Event("append", Message(MessageType.MsgApp, FOLLOWER, LEADER, TERM, LOG[after - 1], after, entries, commit))
 
     def step(self, _component: int, state: Any, event: Event) -> Step:
@@ -70,7 +70,7 @@ class Appends:
             return Step(Follower(argument))
         storage = MemoryStorage()
         storage.apply_snapshot(Snapshot(1, LOG[0], ConfState((LEADER, FOLLOWER, 3))))
-        storage.append(_entries(state.log, 1))
+        storage.append(_build_entries(state.log, 1))
         storage.set_hard_state(HardState(TERM, commit=state.commit))
         node = RawNode(Config(id=FOLLOWER, election_tick=10, heartbeat_tick=1, storage=storage, draw_election_timeout=int))
         node.step(argument)
@@ -84,7 +84,7 @@ class Appends:
         """There are no other components."""
 
 
-def _agrees(state: Follower, index: int) -> bool:
+def _matches_leader(state: Follower, index: int) -> bool:
     return not state.log or state.log[:index] == LOG[:index]
 
 
@@ -94,12 +94,12 @@ def model() -> Model:
         Property(
             "committed_entries_match",
             "A follower commits only entries of its leader.",
-            lambda follower: _agrees(follower, follower.commit),
+            lambda follower: _matches_leader(follower, follower.commit),
         ),
         Property(
             "acknowledged_entries_match",
             "A follower has and keeps the entries that it has acknowledged.",
-            lambda follower: _agrees(follower, follower.acknowledged),
+            lambda follower: _matches_leader(follower, follower.acknowledged),
         ),
     )
     caught_up = Property(

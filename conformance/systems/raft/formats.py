@@ -15,10 +15,10 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.format import Checker, Format, Judged, Opened, Reader, Recording
+from kubeproof.conformance.run.format import Checker, Format, OpenedTrace, Reader, Recording, TraceVerdicts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import leading_object
-from kubeproof.conformance.run.run import RunReader, run_format
+from kubeproof.conformance.run.log_lines import parse_leading_object
+from kubeproof.conformance.run.run import RunReader, make_run_format
 from kubeproof.conformance.run.verdict import InvalidInput
 
 RULES = ("raft", "etcd")
@@ -49,52 +49,52 @@ def _open_trace(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Re
     return reader, RaftChecker(review=reader.times.review)
 
 
-def _merge_traces(recordings: Sequence[Recording], _limits: Limits) -> Opened:
-    from kubeproof.conformance.systems.raft.trace.merge import merged
+def _merge_traces(recordings: Sequence[Recording], _limits: Limits) -> OpenedTrace:
+    from kubeproof.conformance.systems.raft.trace.merge import open_merged
 
-    return merged(recordings)
+    return open_merged(recordings)
 
 
 class _Record(msgspec.Struct):
     tag: Any = None
 
 
-def _is_of_trace(line: bytes) -> bool:
+def _is_etcd_trace_line(line: bytes) -> bool:
     try:
         return b'"trace"' in line and bool(msgspec.json.decode(line, type=_Record).tag == "trace")
     except (ValueError, RecursionError):
         return False
 
 
-def _judge_facts(
+def _check_facts(
     recordings: Sequence[Recording], limits: Limits, *, merges: bool = True, clock_skew: float | None = None
-) -> Judged:
+) -> TraceVerdicts:
     from kubeproof.conformance.systems.raft.facts.judge import judge
 
     return judge(recordings, limits, merges=merges, clock_skew=clock_skew)
 
 
-def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
-    return _judge_facts([Recording(path, blocks)], limits, merges=False)
+def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
+    return _check_facts([Recording(path, blocks)], limits, merges=False)
 
 
-def is_of_facts(line: bytes) -> bool:
+def is_raft_facts_line(line: bytes) -> bool:
     """Return whether a line is a fact or the version line of `raft-facts`."""
     if b'"fact"' not in line and b'"raft-facts"' not in line:
         return False
-    record = leading_object(line)[0] or {}
+    record = parse_leading_object(line)[0] or {}
     return record.get("kubeproof") == "raft-facts" or ("fact" in record and "node" in record)
 
 
 FORMATS = (
-    run_format("raft", _open_run)._replace(open_by_rules={name: partial(_open_run, rules=name) for name in RULES}),
-    Format("etcd-raft", _is_of_trace, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
+    make_run_format("raft", _open_run)._replace(open_by_rules={name: partial(_open_run, rules=name) for name in RULES}),
+    Format("etcd-raft", _is_etcd_trace_line, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
     Format(
         "raft-facts",
-        is_of_facts,
+        is_raft_facts_line,
         _open_facts,
         '"node" and "fact" (a fact of a Raft node)',
-        merge=_judge_facts,
+        merge=_check_facts,
         takes_clock_skew=True,
     ),
 )

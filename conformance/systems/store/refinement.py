@@ -17,8 +17,8 @@ from typing import Any
 from kubeproof.conformance.explore.system import Event, Message, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Alike
-from kubeproof.conformance.systems.store.model.history import contents, history, holds
+from kubeproof.conformance.refinement.once import ContentInterner
+from kubeproof.conformance.systems.store.model.history import compute_contents, compute_history, holds
 from kubeproof.conformance.systems.store.model.log import PROPOSALS
 from kubeproof.conformance.systems.store.model.member import (
     COMMIT,
@@ -60,12 +60,12 @@ Records = Mapping[tuple[int, bytes], KeyValue]
 """The last record of each key in each main revision."""
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return why a model cannot be checked, or an empty list if it can."""
     return [] if isinstance(model.system, StoreSystem) else ["other systems than store"]
 
 
-def world(model: Model) -> World:
+def build_world(model: Model) -> World:
     """Return the universes, with a revision for each possible transaction, and one that is never reached."""
     revisions = range(REVISION_0, REVISION_0 + (model.budgets[PROPOSALS] or 0) + 2)
     return World(
@@ -78,7 +78,7 @@ def world(model: Model) -> World:
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate the steps of members. The log itself has no counterpart in the specification."""
     assert isinstance(model.system, StoreSystem)
-    common = world(model)
+    common = build_world(model)
     mapped = Map(model.system.members)
     first = [First(mapped.known(state), frozenset()) for state in model.system.initial() if isinstance(state, Member)]
     return Reading(common, first, [step for step in taken if isinstance(step[1], Member)], mapped.abstract)
@@ -89,8 +89,8 @@ class Map:
 
     def __init__(self, members: tuple[MemberComponent, ...]) -> None:
         self.members = members
-        known: Alike[Known] = Alike()
-        self.known = known.once(known_of)
+        known: ContentInterner[Known] = ContentInterner()
+        self.known = known.memoize(map_member)
 
     def abstract(self, taken: Transition) -> Abstract:
         """Return a step in the terms of the specification. An internal step of the log has no effect on members."""
@@ -100,39 +100,39 @@ class Map:
             return NOTHING
         cause = trigger.body if isinstance(trigger, Message) else trigger
         assert isinstance(cause, Entry | Event)
-        calls = tuple(self._calls(self.members[component], before, cause, after))
+        calls = tuple(self._list_actions(self.members[component], before, cause, after))
         return Abstract(
             self.known(before),
             frozenset(),
             tuple(Call(name, tuple(arguments.items())) for name, arguments in calls),
             self.known(after),
-            _told(calls, before),
+            _collect_claims(calls, before),
         )
 
     # ---- steps
 
-    def _calls(self, member: MemberComponent, before: Member, cause: Entry | Event, after: Member) -> Iterator[Proposal]:
+    def _list_actions(self, member: MemberComponent, before: Member, cause: Entry | Event, after: Member) -> Iterator[Proposal]:
         """Yield the actions that a step should refine, in order."""
         if isinstance(cause, Entry):
-            yield from _applied(before, cause.request, after)
+            yield from _list_apply_actions(before, cause.request, after)
         elif cause.name == REPLAY.name:
-            revision = history(before.log[: before.applied + 1]).revision
-            if revision > history(before.log[: before.applied]).revision:
+            revision = compute_history(before.log[: before.applied + 1]).revision
+            if revision > compute_history(before.log[: before.applied]).revision:
                 yield "replay", {"r": revision}
         elif cause.name == COMMIT.name:
             yield "backend_commit", {}
         elif cause.name == REMOVE.name:
-            yield from _removed(before, after)
+            yield from _list_removal_actions(before, after)
         elif cause.name == CRASH.name:
             yield "restart", {"r": after.server.revision}
         elif cause.name == TELL.name:
             yield "tell_revision", {}
         elif cause.name == READ:
-            yield from self._reads(member, before)
+            yield from self._list_read_actions(member, before)
 
-    def _reads(self, member: MemberComponent, state: Member) -> Iterator[Proposal]:
+    def _list_read_actions(self, member: MemberComponent, state: Member) -> Iterator[Proposal]:
         """Yield all reads that succeed. The explorer has kept only the event's name, and no read changes the state."""
-        store = member.server(state).store
+        store = member.restore_server(state).store
         for revision in range(max(state.server.compact_revision, REVISION_0), state.server.revision + 1):
             for key in KEYS:
                 try:
@@ -143,19 +143,19 @@ class Map:
                 if found:
                     yield "read", {**arguments, "p": found[0].mod_revision}
                 else:
-                    yield "read_nothing", {**arguments, "p": newest(state, key, revision)}
+                    yield "read_nothing", {**arguments, "p": find_latest_revision(state, key, revision)}
 
 
 # ---- states
 
 
-def known_of(state: Member) -> Known:
+def map_member(state: Member) -> Known:
     """Return the state of the specification that a member stands for."""
     known = Known()
     server = state.server
-    expected = history(state.log)
-    written = records(server.written)
-    committed = records(server.committed)
+    expected = compute_history(state.log)
+    written = index_records(server.written)
+    committed = index_records(server.committed)
     changes = {(revision[0], record.key): record for revision, record in expected.changes}
     for relation, tuples in (
         (spec.record, written),
@@ -171,8 +171,8 @@ def known_of(state: Member) -> Known:
     for symbol, value in (
         (spec.current_revision, server.revision),
         (spec.compact_revision, max(server.compact_revision, REVISION_0)),
-        (spec.applied_revision, history(state.log[: state.applied]).revision),
-        (spec.stored_revision, history(state.log[:index]).revision),
+        (spec.applied_revision, compute_history(state.log[: state.applied]).revision),
+        (spec.stored_revision, compute_history(state.log[:index]).revision),
         (spec.last_revision, expected.revision),
     ):
         known.assign(symbol, (), value)
@@ -187,17 +187,19 @@ def _map_contents(known: Known, revision: int, key: bytes, record: KeyValue) -> 
         known.close(spec.create_revision, (revision, key), record.create_revision)
 
 
-def records(backend: Committed) -> Records:
+def index_records(backend: Committed) -> Records:
     """Return the records by main revision and key."""
     return {(main, record.key): record for (main, _), record in backend.key}
 
 
-def newest(state: Member, key: bytes, revision: int) -> int:
+def find_latest_revision(state: Member, key: bytes, revision: int) -> int:
     """Return the revision of a key's latest record up to `revision`, or REVISION_0 if there is none."""
-    return max((main for main, stored in records(state.server.written) if stored == key and main <= revision), default=REVISION_0)
+    return max(
+        (main for main, stored in index_records(state.server.written) if stored == key and main <= revision), default=REVISION_0
+    )
 
 
-def _applied(before: Member, request: Request, after: Member) -> Iterator[Proposal]:
+def _list_apply_actions(before: Member, request: Request, after: Member) -> Iterator[Proposal]:
     """Yield the actions of an entry that is applied for the first time."""
     if after.panic:
         return
@@ -205,18 +207,18 @@ def _applied(before: Member, request: Request, after: Member) -> Iterator[Propos
         if before.server.compact_revision < request.revision <= before.server.revision:
             yield "compact", {"r": request.revision}
     elif isinstance(request, WRITES):
-        yield from _transaction(before, request, after)
+        yield from _list_txn_actions(before, request, after)
 
 
-def _transaction(before: Member, request: Request, after: Member) -> Iterator[Proposal]:
+def _list_txn_actions(before: Member, request: Request, after: Member) -> Iterator[Proposal]:
     """Yield the actions of a transaction, derived from the records that it has written."""
     revision = before.server.revision + 1
     yield "txn_begin", {"r": revision}
-    yield from _compares(before, request, revision)
+    yield from _list_compare_actions(before, request, revision)
     written = [record for (main, _), record in after.server.written.key if main == revision]
-    existing = contents(history(before.log).changes)
+    existing = compute_contents(compute_history(before.log).changes)
     for record in written:
-        arguments = {"k": record.key, "p": newest(before, record.key, revision), "r": revision}
+        arguments = {"k": record.key, "p": find_latest_revision(before, record.key, revision), "r": revision}
         if is_tombstone(record):
             yield "txn_delete", arguments
         elif record.key in existing:
@@ -227,21 +229,21 @@ def _transaction(before: Member, request: Request, after: Member) -> Iterator[Pr
     yield "txn_end" if written else "txn_end_unchanged", {"r": revision}
 
 
-def _compares(before: Member, request: Request, revision: int) -> Iterator[Proposal]:
+def _list_compare_actions(before: Member, request: Request, revision: int) -> Iterator[Proposal]:
     """Yield the compares of a transaction, if all of them succeed."""
-    if not isinstance(request, TxnRequest) or not holds(history(before.log), request):
+    if not isinstance(request, TxnRequest) or not holds(compute_history(before.log), request):
         return
     for compare in request.compare:
-        arguments = {"k": compare.key, "p": newest(before, compare.key, revision), "r": revision}
+        arguments = {"k": compare.key, "p": find_latest_revision(before, compare.key, revision), "r": revision}
         yield "txn_compare" if compare.mod_revision else "txn_compare_absent", arguments
 
 
-def _removed(before: Member, after: Member) -> Iterator[Proposal]:
+def _list_removal_actions(before: Member, after: Member) -> Iterator[Proposal]:
     """Yield the actions that remove compacted records, each with the record that is kept. A full batch is committed."""
     remaining = dict(after.server.written.key)
     for revision, record in before.server.written.key:
         if revision not in remaining:
-            kept_revision = newest(before, record.key, before.server.compact_revision)
+            kept_revision = find_latest_revision(before, record.key, before.server.compact_revision)
             yield "compact_index", {"k": record.key, "p": kept_revision}
             if revision[0] == kept_revision:
                 yield "compact_remove_tombstone", {"k": record.key, "p": kept_revision}
@@ -251,11 +253,11 @@ def _removed(before: Member, after: Member) -> Iterator[Proposal]:
         yield "backend_commit", {}
 
 
-def _told(calls: Iterable[Proposal], state: Member) -> Facts:
+def _collect_claims(calls: Iterable[Proposal], state: Member) -> Facts:
     """Return the facts that readers learn from these actions."""
     found = {(spec.read_found, (args["r"], args["k"], args["p"])) for name, args in calls if name == "read"}
     revision = {(spec.told_revision, (state.server.revision,)) for name, _ in calls if name == "tell_revision"}
     return frozenset(found | revision)
 
 
-MVCC = RefinementMap(spec.mvcc, leaves_out, read)
+MVCC = RefinementMap(spec.mvcc, list_unsupported, read)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubeproof.conformance.scenarios.scenario import bug_named, load, switches
+from kubeproof.conformance.scenarios.scenario import load, resolve_bug_name, resolve_switches
 from tests import commands
 
 NAME, SWITCH = "controller-stale-leader", "any_state_at_the_start"
@@ -13,7 +13,7 @@ NAME, SWITCH = "controller-stale-leader", "any_state_at_the_start"
 @pytest.mark.parametrize("name", [NAME, SWITCH])
 def test_either_name_is_accepted(name, tmp_path):
     (tmp_path / "own.yaml").write_text(f"system: control-plane\nexpected: violated\nbugs: [{name}]\n")
-    assert (bug_named(name), switches([name])) == (NAME, [SWITCH])
+    assert (resolve_bug_name(name), resolve_switches([name])) == (NAME, [SWITCH])
     assert load(name) == load(NAME)
     assert load(str(tmp_path / "own.yaml")).bugs == [SWITCH]
 

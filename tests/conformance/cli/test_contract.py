@@ -19,12 +19,13 @@ import pytest
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.cli.output import Report, place_of
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.cli.output import Report, locate_finding
+from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.extras import EXTRAS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
 from tests import commands
+from tests.internal_errors import PLANTED
 
 PROGRAM = Path(sys.executable).with_name("kubeproof")
 ROOT = Path(__file__).parents[3]
@@ -137,13 +138,13 @@ def test_every_option_is_documented(name: str, command: click.Command) -> None:
 def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytest.CaptureFixture[str]) -> None:
     def judge(subject: str, _limits: Limits) -> Result:
         if subject == "first":
-            raise RuntimeError("broken")
+            raise RuntimeError(PLANTED)
         return Result(subject, "check", Verdict.HOLDS)
 
-    assert Report(as_json=True).judge("check", ["first", "second"], judge) == 4
+    assert Report(as_json=True).check_all("check", ["first", "second"], judge) == 4
     answers = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert [answer["verdict"] for answer in answers] == ["unknown", "holds"]
-    assert "RuntimeError: broken" in answers[0]["message"]
+    assert f"RuntimeError: {PLANTED}" in answers[0]["message"]
 
 
 def test_control_characters_of_the_input_do_not_reach_the_terminal(capsys: pytest.CaptureFixture[str]) -> None:
@@ -249,8 +250,8 @@ def test_sarif_and_annotations_name_the_line(tmp_path: Path, monkeypatch: pytest
 def test_a_violated_scenario_is_shown_at_its_file(subject: str) -> None:
     evidence = [{"file": "/tmp/way.ndjson", "line": None, "what": "1. a: begin"}]
     details = {"counterexample": "/tmp/way.ndjson", "evidence": evidence}
-    assert place_of(Result(subject, "exploration", Verdict.VIOLATED, details=details)) == (subject.partition(":")[0], 1)
-    assert place_of(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("/tmp/way.ndjson", 1)
+    assert locate_finding(Result(subject, "exploration", Verdict.VIOLATED, details=details)) == (subject.partition(":")[0], 1)
+    assert locate_finding(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("/tmp/way.ndjson", 1)
 
 
 def test_annotations_escape_what_would_end_them(capsys: pytest.CaptureFixture[str]) -> None:
@@ -303,7 +304,7 @@ def test_junit_escapes_what_means_no_good(text: str, kind: str, field: str) -> N
     result = Result(text, kind, Verdict.VIOLATED, text, text, details={"evidence": evidence, field: text})
     Report(as_json=True, files=((write_junit, file),)).end([result])
     case = ElementTree.fromstring(file.getvalue())[0]
-    assert case.get("name") == printable(text)
+    assert case.get("name") == make_printable(text)
     assert len(case) == 1
 
 

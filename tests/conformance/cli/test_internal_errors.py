@@ -57,7 +57,7 @@ def test_an_unexpected_internal_error_fails_a_test_with_its_traceback(tmp_path):
     with pytest.raises(pytest.fail.Exception, match="in crash"):
         run_crashing(tmp_path, "show", debug="1", text="unexpected")
     with pytest.raises(pytest.fail.Exception, match="in exit_code"):
-        Job("check", "input", lambda *_: exit_code(None)).result(Limits())
+        Job("check", "input", lambda *_: exit_code(None)).run(Limits())
 
 
 class NotPicklable(Exception):
@@ -69,7 +69,7 @@ class NotPicklable(Exception):
 @pytest.mark.parametrize(
     "run",
     [
-        lambda work: [*Processes(2).over(work, [1], lambda: None)],
+        lambda work: [*Processes(2).map_unordered(work, [1], lambda: None)],
         lambda work: Ahead("check", work, "a", Limits, Processes(2))("a"),
     ],
     ids=["pool", "ahead"],

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.unfinished import FILES_MAX, Unfinished, UnfinishedResults, stamp_of
+from kubeproof.conformance.run.unfinished import FILES_MAX, Unfinished, UnfinishedResults, hash_input
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 ROOT = Path(__file__).parents[3]
@@ -77,8 +77,8 @@ def test_what_a_limit_has_left_is_kept(tmp_path: Path, monkeypatch: pytest.Monke
 
     for verdict in (Verdict.UNKNOWN, Verdict.HOLDS, Verdict.HOLDS):
         results = UnfinishedResults("test")
-        results.judged("a", lambda: judged("a", Verdict.HOLDS))
-        results.judged("b", lambda verdict=verdict: judged("b", verdict))
+        results.recall_or_check("a", lambda: judged("a", Verdict.HOLDS))
+        results.recall_or_check("b", lambda verdict=verdict: judged("b", verdict))
         results.end()
     assert calls == ["a", "b", "b", "a", "b"]
 
@@ -101,14 +101,14 @@ def test_half_written_parts_are_ignored(tmp_path: Path, monkeypatch: pytest.Monk
 def test_stamps_change_with_files(tmp_path: Path) -> None:
     file = tmp_path / "file"
     file.write_text("a")
-    before = stamp_of(file), stamp_of(tmp_path)
+    before = hash_input(file), hash_input(tmp_path)
     times = file.stat().st_atime_ns, file.stat().st_mtime_ns
     time.sleep(0.02)
     file.unlink()
     file.write_text("a")
-    assert (stamp_of(file), stamp_of(tmp_path)) == before
+    assert (hash_input(file), hash_input(tmp_path)) == before
     file.write_text("b")
     os.utime(file, ns=times)
-    assert stamp_of(file) != before[0]
-    assert stamp_of(tmp_path) != before[1]
-    assert stamp_of(tmp_path / "absent") is None
+    assert hash_input(file) != before[0]
+    assert hash_input(tmp_path) != before[1]
+    assert hash_input(tmp_path / "absent") is None

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.conformance.cli.output import place_of
+from kubeproof.conformance.cli.output import locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -23,10 +23,10 @@ def test_paths_start_at_the_nearest_root(tmp_path):
 
 @pytest.mark.parametrize(("kind", "subject"), [("check", "traces/*.ndjson"), ("exploration", "raft-crash"), ("proof", "raft")])
 def test_a_subject_that_is_no_file_is_shown_at_the_configuration(kind, subject):
-    assert place_of(Result(subject, kind, Verdict.UNKNOWN)) == ("kubeproof.toml", 1)
+    assert locate_finding(Result(subject, kind, Verdict.UNKNOWN)) == ("kubeproof.toml", 1)
 
 
 def test_a_counterexample_outside_of_the_repository_is_shown_at_the_configuration(tmp_path):
     (tmp_path / "run.ndjson").write_text("")
     details = {"counterexample": str(tmp_path / "run.ndjson"), "at": {"actor": "a", "step": 6, "line": 7}}
-    assert place_of(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("kubeproof.toml", 1)
+    assert locate_finding(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("kubeproof.toml", 1)

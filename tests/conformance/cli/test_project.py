@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.scenarios.project import Node, Project, Subject, read_project, subjects
+from kubeproof.conformance.scenarios.project import Node, Project, Subject, list_subjects, read_project
 from tests import commands
 
 ROOT = Path(__file__).parents[3]
@@ -103,7 +103,7 @@ def test_subjects(tmp_path: Path) -> None:
     for name in ("b.yaml", "a.yaml"):
         (tmp_path / name).touch()
     project = Project(explore=["*.yaml", "raft-crash"], replay=["*.gz"], nodes=[Node("./raft", ["raft-elections"])])
-    assert [*subjects(project, tmp_path)] == [
+    assert [*list_subjects(project, tmp_path)] == [
         Subject("replay", "*.gz"),
         Subject("exploration", "a.yaml"),
         Subject("exploration", "b.yaml"),

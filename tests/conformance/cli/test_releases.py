@@ -144,7 +144,7 @@ def test_a_served_run_is_checked_in_its_release(results):
 
 def test_a_plan_gives_its_release_to_the_cluster():
     Path("plan.yaml").write_text(f"{STEPS}release: 1.35")
-    assert read_plan("plan.yaml").operator(["true"]).release is Release.V1_35
+    assert read_plan("plan.yaml").make_operator(["true"]).release is Release.V1_35
 
 
 def test_envtest_has_the_version_and_the_gates_of_its_release(run):

@@ -13,7 +13,7 @@ from xml.etree import ElementTree
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.properties import counted, requiring, substantiated
+from kubeproof.conformance.run.properties import format_property_counts, reject_vacuous_pass, require_properties
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
 
@@ -42,13 +42,16 @@ def lacking(tmp_path: Path) -> str:
 
 def test_holds_without_a_checked_property_is_unknown() -> None:
     result = Result("log", "check", Verdict.HOLDS, details={"properties": {}, "not_judged": {"one_leader": "no Lease"}})
-    assert (substantiated(result).verdict, substantiated(result).message) == ("unknown", "no property was checked: no Lease")
+    assert (reject_vacuous_pass(result).verdict, reject_vacuous_pass(result).message) == (
+        "unknown",
+        "no property was checked: no Lease",
+    )
 
 
 def test_a_property_that_reached_a_limit_is_not_checked() -> None:
     result = Result("log", "check", Verdict.HOLDS, details={"properties": {"a": "holds", "b": "unknown"}})
-    assert counted(result) == "1 property checked, 1 not checked"
-    assert [requiring(result, [name]).verdict for name in "abc"] == ["holds", "unknown", "unknown"]
+    assert format_property_counts(result) == "1 property checked, 1 not checked"
+    assert [require_properties(result, [name]).verdict for name in "abc"] == ["holds", "unknown", "unknown"]
 
 
 @pytest.mark.long
@@ -139,7 +142,7 @@ def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:
     files = "--junit", "a.xml", "--sarif", "a.sarif", "--report", "a.html"
     _, found = results("check", TRACE, "watch.ndjson", "--require", lacking, *files, folder=tmp_path)
     counts = [
-        counted(Result("", "", Verdict.HOLDS, details={name: each[name] for name in ("properties", "not_judged")}))
+        format_property_counts(Result("", "", Verdict.HOLDS, details={name: each[name] for name in ("properties", "not_judged")}))
         for each in found
     ]
     cases = ElementTree.parse(tmp_path / "a.xml").findall("testcase")

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.cli.operator import campaign_options
+from kubeproof.conformance.cli.operator import add_campaign_options
 
 TRACE = Path(__file__).parents[3] / "traces" / "bad-vote-not-stored.ndjson"
 
@@ -33,7 +33,7 @@ def test_jobs_stands_for_threads(name):
 @pytest.mark.parametrize(("words", "faults"), [([], 1), (["--pairs"], 2), (["--faults", "2"], 2)])
 def test_pairs_stands_for_two_faults(words, faults):
     @click.command()
-    @campaign_options
+    @add_campaign_options
     def command(options, **_):
         return options.faults
 

@@ -6,7 +6,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from kubeproof.conformance.conform.reference import reference_command
+from kubeproof.conformance.conform.reference import make_reference_command
 from kubeproof.conformance.operators.harness.inputs import OperatorTest
 from kubeproof.conformance.operators.plan import read_plan
 
@@ -22,7 +22,7 @@ def run(text, *faults, seed=0, stale_lists=()):
         file = Path(folder, "plan.yaml")
         file.write_text(text)
         plan = read_plan(str(file))
-    with Harness(plan.operator(reference_command(plan.replaces, stale_lists))) as harness:
+    with Harness(plan.make_operator(make_reference_command(plan.replaces, stale_lists))) as harness:
         record = harness.run(OperatorTest(faults, seed=seed, patience_s=0.1))
         assert record.ending.reason == "completed", record.ending
         return harness.objects, record, plan.replaces

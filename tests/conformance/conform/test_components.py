@@ -9,7 +9,7 @@ from kubeproof.conformance.conform.components import COMPONENTS, VERSION, add_fl
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator
 from kubeproof.conformance.operators.harness.replacement import Replacement
-from kubeproof.conformance.operators.hazards import OF_FAULTS, Hazard
+from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, Hazard
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -79,7 +79,7 @@ def test_a_configuration_that_cannot_be_adapted_is_invalid(tmp_path):
 
 
 def test_each_fault_has_conditions():
-    assert set(OF_FAULTS) == set(FaultKind.__args__)
+    assert set(CONDITIONS_BY_FAULT) == set(FaultKind.__args__)
 
 
 def test_a_hazard_is_expected_only_under_its_conditions():

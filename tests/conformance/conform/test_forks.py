@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.conform.campaign import Subject
+from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators import campaign
@@ -41,7 +41,7 @@ def check_fork(bug, name, plan, test):
     if not shutil.which(component.executable):
         pytest.skip(f"no {component.executable}: install kubernetes-server from conda-forge")
     command = sys.executable, "-IS", str(FORK), bug, component.executable
-    return check_component(plan, Subject(component, command), Options(replay=test, jobs=1), Limits())
+    return check_component(plan, ComponentUnderTest(component, command), Options(replay=test, jobs=1), Limits())
 
 
 @pytest.mark.parametrize("bug", BUGS)

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from kubeproof.conformance.conform.differences import differences
-from kubeproof.conformance.conform.reference import choose_release, reference_command
+from kubeproof.conformance.conform.differences import list_write_differences
+from kubeproof.conformance.conform.reference import choose_release, make_reference_command
 from kubeproof.conformance.operators.harness.inputs import Fault, Point
 from kubeproof.conformance.operators.harness.replacement import read_options
 from kubeproof.conformance.operators.harness.server import Server
@@ -80,20 +80,20 @@ def test_a_stale_restart_needs_lists_of_any_version():
 
 def test_the_reference_gets_the_timers_of_the_real_node_controller():
     real = ["fork", "--node_monitor_grace_period", "3s", "--node-monitor-period=500ms", "--node-eviction-rate=10", "--v=2"]
-    options = read_options(reference_command(["node-lifecycle-controller"], command=real))
+    options = read_options(make_reference_command(["node-lifecycle-controller"], command=real))
     assert (options.node_monitor_grace_period, options.node_monitor_period, options.node_eviction_rate) == (3, 0.5, 10)
 
 
 def test_names_uids_and_restarts_are_no_difference():
     setup, record, _ = run(SCALING)
     _, other, _ = run(SCALING, Fault("kill-before", 1, CREATION), seed=1)
-    assert differences(record, other, setup) == []
+    assert list_write_differences(record, other, setup) == []
 
 
 def test_a_surplus_pod_is_a_difference_of_acts():
     setup, record, _ = run(SCALING)
     _, paused, _ = run(SCALING, Fault("pause", 1, CREATION))
-    assert differences(paused, record, setup) == [
+    assert list_write_differences(paused, record, setup) == [
         "the component creates pod web-* more often than the reference",
         "only the component deletes pod web-*",
     ]
@@ -103,7 +103,7 @@ def test_a_wrong_status_is_a_difference_of_its_own():
     setup, record, _ = run(SCALING)
     last = next(write for write in reversed(record.writes) if write.replica)
     wrong = last._replace(old=last.new, new=last.new | {"status": last.new["status"] | {"readyReplicas": 5}})
-    assert differences(record._replace(writes=(*record.writes, wrong)), record, setup) == [
+    assert list_write_differences(record._replace(writes=(*record.writes, wrong)), record, setup) == [
         "status: ReplicaSet web ends with another readyReplicas than in the reference"
     ]
 
@@ -117,10 +117,12 @@ def test_the_ties_of_a_scheduler_are_no_difference():
         write._replace(new=write.new | {"spec": write.new["spec"] | {"nodeName": other_node[node_of(write.new)]}})
         for write in bindings
     ]
-    assert differences(record._replace(writes=tuple(swapped)), record, setup) == []
+    assert list_write_differences(record._replace(writes=tuple(swapped)), record, setup) == []
     first, second = (record._replace(writes=(write,)) for write in bindings)
-    assert differences(first, second, setup) == []
-    assert differences(first, record, setup) == ["the component binds a pod with priority 0 less often than the reference"]
+    assert list_write_differences(first, second, setup) == []
+    assert list_write_differences(first, record, setup) == [
+        "the component binds a pod with priority 0 less often than the reference"
+    ]
 
 
 @pytest.mark.parametrize(

@@ -18,9 +18,9 @@ from kubeproof.conformance.conform.store import compaction, concurrency, events,
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Security
-from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.serve.credentials import certificate
+from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import requests as etcd
 from tests.conformance.conform.store_faults import FAULTS, CountOfPage, Minimal, ProgressAhead, Proxy
@@ -124,7 +124,7 @@ def test_a_violation_or_a_timeout_hides_no_other_row(check):
     checked = check(Broken, "create|counts|past_reads")
     assert checked.details["properties"] == {"create": "unknown", "counts": "violated", "past_reads": "holds"}
     assert (checked.verdict, checked.property) == ("violated", "counts")
-    text = "\n".join(store_lines(checked))
+    text = "\n".join(format_store_result(checked))
     assert "VIOLATED  counts      lists end early" in text
     assert "Kubernetes relies on it in etcd3/store.go" in text
 
@@ -196,7 +196,7 @@ def test_a_wrong_endpoint_is_invalid():
 @pytest.mark.long
 def test_the_command_with_a_client_certificate(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    for name, made in (("server", certificate("127.0.0.1", datetime.now(UTC))), ("client", client_certificate())):
+    for name, made in (("server", generate_certificate("127.0.0.1", datetime.now(UTC))), ("client", client_certificate())):
         (tmp_path / f"{name}.crt").write_bytes(made.certificate)
         (tmp_path / f"{name}.key").write_bytes(made.key)
     with serving("--cert-file", "server.crt", "--key-file", "server.key", "--trusted-ca-file", "client.crt") as url:

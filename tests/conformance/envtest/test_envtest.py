@@ -16,9 +16,9 @@ from kubeproof.conformance.envtest.arguments import Arguments
 from kubeproof.conformance.envtest.assets import write_assets
 from kubeproof.conformance.envtest.components import NAMES, find_omitted
 from kubeproof.conformance.envtest.flags import read_flags
-from kubeproof.conformance.record.etcd.server import free_ports
+from kubeproof.conformance.record.etcd.server import find_free_ports
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import certificate
+from kubeproof.conformance.serve.credentials import generate_certificate
 from tests.timing import TIMEOUT_S, wait_until
 
 NAMESPACES = "/api/v1/namespaces"
@@ -28,7 +28,7 @@ NAMESPACES = "/api/v1/namespaces"
 def folder(tmp_path):
     """The scripts, the server's certificate, and a self-signed one for each user."""
     folder = write_assets(tmp_path / "it's a folder")
-    identity = certificate("127.0.0.1", datetime.now(UTC))
+    identity = generate_certificate("127.0.0.1", datetime.now(UTC))
     (folder / "apiserver.crt").write_bytes(identity.certificate)
     (folder / "apiserver.key").write_bytes(identity.key)
     key = serialization.load_pem_private_key(identity.key, None)
@@ -61,7 +61,7 @@ def eventually(condition):
 
 @pytest.mark.long
 def test_users_a_restart_and_controllers(folder):
-    etcd_port, port = free_ports(2)
+    etcd_port, port = find_free_ports(2)
     url = f"http://127.0.0.1:{etcd_port}"
     server = [folder / "kube-apiserver", f"--etcd-servers={url}", f"--secure-port={port}", f"--cert-dir={folder}"]
     server += [f"--client-ca-file={folder}/users", "--authorization-mode=RBAC"]

@@ -10,7 +10,13 @@ from typing import Any, NamedTuple
 from hypothesis import strategies as st
 from msgspec import Struct
 
-from kubeproof.conformance.explore.plain import GlobalState, UnderWay, all_successors, first_state, is_inside
+from kubeproof.conformance.explore.plain import (
+    GlobalState,
+    UnderWay,
+    generate_all_successors,
+    is_within_bounds,
+    make_initial_state,
+)
 from kubeproof.conformance.explore.system import Costs, Event, JointEvent, Message, Model, Network, Step, Symmetry
 
 STATES = 4
@@ -263,7 +269,7 @@ class Naive(NamedTuple):
 
 def naive(model: Model) -> Naive:
     """A breadth-first search over whole states in a Python set. It stops behind the level that breaks a property."""
-    level, seen = [first_state(model)], {first_state(model)}
+    level, seen = [make_initial_state(model)], {make_initial_state(model)}
     levels, generated, outside, ends = [], 0, 0, 0
     while level:
         levels.append(len(level))
@@ -271,8 +277,8 @@ def naive(model: Model) -> Naive:
             break
         following = []
         for state in level:
-            everything = list(all_successors(model, state))
-            inside = [reached for _, reached in everything if is_inside(model, reached)]
+            everything = list(generate_all_successors(model, state))
+            inside = [reached for _, reached in everything if is_within_bounds(model, reached)]
             generated += len(inside)
             outside += len(everything) - len(inside)
             ends += not everything

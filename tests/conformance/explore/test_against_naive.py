@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from kubeproof.conformance.explore import moves, seen, worker
 from kubeproof.conformance.explore.counterexample import decoded, shortest
 from kubeproof.conformance.explore.explorer import DEADLOCK, Broken, Exploration
-from kubeproof.conformance.explore.plain import all_successors, first_state, successors
+from kubeproof.conformance.explore.plain import generate_all_successors, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import DUPLICATE, Message, Model, Network, Property, Symmetry
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.explore.random_systems import (
@@ -119,7 +119,7 @@ def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -
     number_of = {state: number for number, state in enumerate(by_number)}
     edges = sorted((int(source), int(target)) for source, target, _ in zip(*exploration.edges, strict=True))
     assert edges == sorted(
-        (at, number_of[reached]) for at, state in enumerate(by_number) for _, reached in successors(model, state)
+        (at, number_of[reached]) for at, state in enumerate(by_number) for _, reached in generate_successors(model, state)
     )
 
 
@@ -143,7 +143,7 @@ def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden:
         property_, way = shortest(model, Limits())
         assert property_.id == "not_there"
         assert len(way) == broken_at
-        assert repr((way[-1][1] if way else first_state(model)).locals) == bad
+        assert repr((way[-1][1] if way else make_initial_state(model)).locals) == bad
     else:
         assert broken_at is None
 
@@ -180,7 +180,7 @@ def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, n
         states = naive(model).states
     except ValueError:
         return
-    deadlocks = [state for state in states if not among(last, state.locals) and not list(all_successors(model, state))]
+    deadlocks = [state for state in states if not among(last, state.locals) and not list(generate_all_successors(model, state))]
     try:
         explored(model)
     except Broken as broken:
@@ -188,7 +188,7 @@ def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, n
         assert deadlocks
         _, way = shortest(model, Limits())
         assert len(way) == broken.depth
-        assert (way[-1][1] if way else first_state(model)) in deadlocks
+        assert (way[-1][1] if way else make_initial_state(model)) in deadlocks
     else:
         assert not deadlocks
 

@@ -22,9 +22,9 @@ def test_an_object_is_sent_once(monkeypatch) -> None:
     one, other = map(Channel, Pipe())
     names = []
     for _ in range(2):
-        one.send([one.name(STATE)])
+        one.send([one.make_handle(STATE)])
         names += other.receive()
-    first, again = map(other.value, names)
+    first, again = map(other.resolve_handle, names)
     assert first == STATE
     assert again is first
     assert sizes[1] < 50 < sizes[0]
@@ -32,11 +32,11 @@ def test_an_object_is_sent_once(monkeypatch) -> None:
 
 def test_an_object_may_return_by_its_name() -> None:
     one, other = map(Channel, Pipe())
-    one.send(one.name(STATE))
-    received = other.value(other.receive())
+    one.send(one.make_handle(STATE))
+    received = other.resolve_handle(other.receive())
     reply = ("leader",)
-    other.send([other.name(received), other.name(reply), other.name(received)])
-    same, new, same_again = map(one.value, one.receive())
+    other.send([other.make_handle(received), other.make_handle(reply), other.make_handle(received)])
+    same, new, same_again = map(one.resolve_handle, one.receive())
     assert same is same_again is STATE
     assert new == reply
 

@@ -85,7 +85,7 @@ def test_where_nothing_can_be_written_functions_are_compiled_all_the_same(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(Compiler, "places", lambda _: [Path(os.devnull, "compiled")])
-    monkeypatch.setattr(run_compiling, "cache_folder", lambda name: Path(os.devnull, name))
+    monkeypatch.setattr(run_compiling, "locate_cache_folder", lambda name: Path(os.devnull, name))
     compiler = Compiler(search_compiler.sources, module=__name__, work="a test")
     assert compiler.folder is None
 
@@ -148,7 +148,7 @@ def test_a_kernel_without_huge_pages_will_do(monkeypatch: pytest.MonkeyPatch) ->
             raise OSError(22, "Invalid argument")
 
     monkeypatch.setattr(mmap, "mmap", Memory)
-    table = seen.Seen()
+    table = seen.VisitedStates()
     table.table.words[0] = np.uint64(7)
-    table.make_room(2 * seen.SLOTS_MIN)
+    table.reserve(2 * seen.SLOTS_MIN)
     assert np.count_nonzero(table.table.words) == 1

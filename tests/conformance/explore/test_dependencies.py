@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 import kubeproof
-from kubeproof.conformance.catalogue import module_file
+from kubeproof.conformance.catalogue import locate_model_file
 from kubeproof.conformance.explore import saving
-from kubeproof.conformance.explore.dependencies import PACKAGE, files_of, is_installed
+from kubeproof.conformance.explore.dependencies import PACKAGE, find_dependencies, is_installed
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.scenarios.scenario import load
@@ -23,7 +23,9 @@ SCENARIOS = ["register", "raft-elections", "election-fencing", "store-leases", "
 
 
 def names(system: str) -> set[str]:
-    return {str(path.relative_to(PACKAGE)) for path in files_of([module_file(system)]) if path.is_relative_to(PACKAGE)}
+    return {
+        str(path.relative_to(PACKAGE)) for path in find_dependencies([locate_model_file(system)]) if path.is_relative_to(PACKAGE)
+    }
 
 
 @pytest.mark.long
@@ -47,7 +49,7 @@ def test_all_code_that_steps_run_is_found(name: str) -> None:
     systems = tuple([str(PACKAGE / folder) for folder in ("impl", "models", "conformance/systems", "conformance/nodes")])
     ran = {Path(file) for file in called if file.startswith(systems)}
     assert ran
-    assert not ran - {*files_of(scenario.code())}
+    assert not ran - {*find_dependencies(scenario.code())}
 
 
 def test_installed_packages_count_as_a_whole() -> None:
@@ -55,7 +57,7 @@ def test_installed_packages_count_as_a_whole() -> None:
     installed = PACKAGE / ".venv/lib/python3/site-packages/numpy/__init__.py"
     assert is_installed(installed)
     assert not is_installed(PACKAGE / "impl/raft/node.py")
-    assert len(files_of([module_file("failover")])) < 1000
+    assert len(find_dependencies([locate_model_file("failover")])) < 1000
 
 
 def test_an_edit_elsewhere_keeps_the_steps(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -63,24 +65,24 @@ def test_an_edit_elsewhere_keeps_the_steps(monkeypatch: pytest.MonkeyPatch) -> N
         read = Path.read_bytes
         with monkeypatch.context() as context:
             context.setattr(Path, "read_bytes", lambda path: read(path) + b"#" * (str(path.relative_to(PACKAGE)) in paths))
-            return saving.key_of([module_file("raft")], 3)
+            return saving.compute_cache_key([locate_model_file("raft")], 3)
 
     key = edited()
     assert (
         edited("impl/apiserver/server.py", "conformance/cli/main.py", "conformance/explore/explorer.py", "models/raft.py") == key
     )
     assert len({key, edited("impl/raft/log.py"), edited("impl/raft/quorum.py"), edited("conformance/explore/numbering.py")}) == 4
-    assert saving.key_of([module_file("raft")], 4) != key
+    assert saving.compute_cache_key([locate_model_file("raft")], 4) != key
 
 
 def test_code_that_was_edited_after_its_import_has_no_steps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As in a notebook: the steps are those of the old text, the file has the new one."""
     (tmp_path / "model.py").write_text("import kubeproof.impl.raft")
     code = [tmp_path / "model.py"]
-    assert saving.key_of(code) == saving.key_of(code)
+    assert saving.compute_cache_key(code) == saving.compute_cache_key(code)
     changed = (PACKAGE / "impl/raft/log.py").stat().st_mtime
     monkeypatch.setattr(kubeproof, "IMPORTED_AT", changed - 1)
-    assert saving.key_of(code) != saving.key_of(code)
+    assert saving.compute_cache_key(code) != saving.compute_cache_key(code)
 
 
 def test_data_counts() -> None:
@@ -109,7 +111,7 @@ def test_modules_of_others(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     for name, text in texts.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    found = files_of([tmp_path / "model.py"])
+    found = find_dependencies([tmp_path / "model.py"])
     ours = {str(path.relative_to(tmp_path)) for path in found if path.is_relative_to(tmp_path)}
     assert ours == texts.keys() - {"elsewhere/helpers/unused.py"}
     assert [path.parent.name for path in found if not path.is_relative_to(tmp_path)] == ["numpy"]

@@ -83,8 +83,8 @@ def test_each_state_has_one_owner() -> None:
 
 def test_large_batches_are_kept_as_a_whole() -> None:
     model = load("two-phase-commit").model()
-    world = LocalSteps(model).world(numbered=False, exact=False)
-    owner = partition.Partition(0, 1, partition.outline(model), world, Limits())
+    world = LocalSteps(model).make_parameters(numbered=False, exact=False)
+    owner = partition.Partition(0, 1, partition.strip_model(model), world, Limits())
     width = len(model.component_names) + 1 + model.messages_max
     for level in range(3):
         numbers = np.arange(1, 200_001, dtype=np.uint64) + np.uint64(level * 100_000)
@@ -93,7 +93,7 @@ def test_large_batches_are_kept_as_a_whole() -> None:
         new = 200_000 if level == 0 else 100_000  # the others were there in the level before
         assert owner.receive(partition.Batch(rows, words)) == (new,)
         owner.turn()
-        assert sorted(int(row[0]) for task in owner._tasks for row in task.piece.rows()) == numbers[-new:].tolist()
+        assert sorted(int(row[0]) for task in owner._tasks for row in task.piece.unpack_rows()) == numbers[-new:].tolist()
         owner._tasks.clear()
 
 

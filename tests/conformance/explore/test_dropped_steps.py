@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from kubeproof.conformance.explore.distributed.search import DistributedExploration
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.explore.plain import attempt, moves
+from kubeproof.conformance.explore.plain import attempt, generate_moves
 from kubeproof.conformance.explore.system import Event, Message, Model, Step
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.workers.team import InThisProcess
@@ -57,7 +57,7 @@ def test_dropped_steps_are_those_of_the_plain_semantics(model: Model, forbidden:
         wanted = naive(model)
     except ValueError:  # an endless action
         return
-    attempts = [[attempt(model, state, move) for move in moves(model, state)] for state in wanted.states]
+    attempts = [[attempt(model, state, move) for move in generate_moves(model, state)] for state in wanted.states]
     dropped = Counter(each for of_state in attempts for each in of_state if isinstance(each, str))
     exploration = SEARCHES[search](model)
     exploration.run()

@@ -12,11 +12,11 @@ import pytest
 from kubeproof.conformance.explore import interning
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.interning import Interned, Remembered, same_types
-from kubeproof.conformance.explore.plain import GlobalState, UnderWay, first_state, same, successors
+from kubeproof.conformance.explore.interning import Interned, Memoized, has_same_types
+from kubeproof.conformance.explore.plain import GlobalState, UnderWay, generate_successors, is_same_value, make_initial_state
 from kubeproof.conformance.explore.system import Event, Message, Model, Network, Property, Step
 from kubeproof.conformance.explore.walks import Walker
-from kubeproof.conformance.refinement.once import Alike
+from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.explore.random_systems import VALUES, Box, Delete, Read
 
@@ -30,8 +30,8 @@ def test_values_are_the_same_if_they_are_equal_and_print_alike() -> None:
         EVERYTHING, pickle.loads(pickle.dumps([value for value in EVERYTHING if "Items" not in repr(value)]))
     ):
         alike = repr(one) == repr(other)
-        assert same(one, other) is alike
-        assert (one == other and same_types(one, other)) is alike
+        assert is_same_value(one, other) is alike
+        assert (one == other and has_same_types(one, other)) is alike
         assert (interned.get(one) == interned.get(other)) is alike
 
 
@@ -70,7 +70,7 @@ class Pair:
     ("one", "other"), [(Noted(1, "a"), Noted(1, 2.0)), (Name("a"), Name("A")), (Pair((1, "a")), Pair(("a", 1)))]
 )
 def test_classes_decide_what_is_compared(one: Hashable, other: Hashable) -> None:
-    assert same(one, other)
+    assert is_same_value(one, other)
     assert Interned([one, other]).values == [one]
 
 
@@ -83,7 +83,7 @@ def test_the_order_of_messages_does_not_matter_though_equal_sets_print_different
 
 
 def test_functions_are_called_once_for_each_value() -> None:
-    described = Remembered[object, str](repr)
+    described = Memoized[object, str](repr)
     assert [described(value) for value in (1, True, 1.0, 1, True)] == ["1", "True", "1.0", "1", "True"]
     assert len(described) == 3
 
@@ -93,7 +93,7 @@ def test_contents_of_other_types_are_not_alike() -> None:
         def __init__(self, content: Hashable) -> None:
             self.content = lambda: content
 
-    alike: Alike[Known] = Alike()
+    alike: ContentInterner[Known] = ContentInterner()
     one = alike(Known((1,)))
     assert alike(Known((1,))) is one
     assert alike(Known((True,))) is not one
@@ -138,12 +138,12 @@ def test_a_message_is_not_taken_for_an_equal_one(messages: tuple[Hashable, Hasha
 
 
 def test_the_difference_is_made_by_comparing_types(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(interning, "same_types", lambda _one, _other: True)
+    monkeypatch.setattr(interning, "has_same_types", lambda _one, _other: True)
     model = Model(Client((Read(1), Delete(1))), ("client", "server"))
     exploration = Exploration(model, Limits())
     exploration.run()
-    seen = level = {first_state(model)}
+    seen = level = {make_initial_state(model)}
     while level:
-        level = {reached for state in level for _, reached in successors(model, state)} - seen
+        level = {reached for state in level for _, reached in generate_successors(model, state)} - seen
         seen = seen | level
     assert exploration.statistics.distinct < len(seen)

@@ -133,7 +133,7 @@ def test_tables_of_fingerprints_have_the_same_bytes(is_short: bool, monkeypatch:
     words = np.random.default_rng(1).integers(2**64 - 2**46, 2**64, 1000, np.uint64)  # so that lines are full
 
     def fill() -> list[list[int]]:
-        table, new = seen.Seen().table, np.empty(2 * len(words), np.bool_)
+        table, new = seen.VisitedStates().table, np.empty(2 * len(words), np.bool_)
         note_new(table, np.concatenate([words, words]), new)
         assert new.tolist() == [True] * len(words) + [False] * len(words)
         return [each[-10_000:].tolist() for each in table]

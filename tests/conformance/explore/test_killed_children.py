@@ -10,7 +10,7 @@ from typing import Any, cast
 import pytest
 
 from kubeproof.conformance.explore import asking
-from kubeproof.conformance.explore.asking import Askers, Query
+from kubeproof.conformance.explore.asking import Query, StepPool
 from kubeproof.conformance.explore.channel import Channel
 from kubeproof.conformance.explore.system import Model, System
 
@@ -37,12 +37,12 @@ class NamesProcess:
 
 
 def test_steps_of_killed_children_are_computed_here(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking, "SHARED_S", 0)
-    monkeypatch.setattr(asking, "FORKED_S", 0)
+    monkeypatch.setattr(asking, "PARALLEL_FROM_S", 0)
+    monkeypatch.setattr(asking, "FORK_AFTER_S", 0)
     queries = [Query(0, number % 10, "message") for number in range(1000)]
-    with Askers(Model(cast(System, KillsChildren()), ("one",)), (), 3) as askers:
+    with StepPool(Model(cast(System, KillsChildren()), ("one",)), (), 3) as askers:
         for _ in range(2):
-            assert [answer.taken for answer in askers.ask(queries)] == [query.state for query in queries]
+            assert [answer.taken for answer in askers.compute_steps(queries)] == [query.state for query in queries]
 
 
 @pytest.mark.parametrize(
@@ -54,8 +54,8 @@ def test_processes_are_started_where_steps_take_long(
     """Even if there are few at once."""
     system = NamesProcess()
     monkeypatch.setattr(asking, "time", SimpleNamespace(perf_counter=lambda: system.now))
-    with Askers(Model(cast(System, system), ("one",)), (), 3) as askers:
-        answers = [answer for _ in range(10) for answer in askers.ask([Query(0, seconds, "message")] * at_once)]
+    with StepPool(Model(cast(System, system), ("one",)), (), 3) as askers:
+        answers = [answer for _ in range(10) for answer in askers.compute_steps([Query(0, seconds, "message")] * at_once)]
     assert len(answers) == 10 * at_once
     assert len({answer.taken for answer in answers}) == processes
 
@@ -69,8 +69,8 @@ def test_processes_are_ended_where_steps_take_longer_to_send(monkeypatch: pytest
 
     monkeypatch.setattr(asking, "time", SimpleNamespace(perf_counter=lambda: system.now))
     monkeypatch.setattr(Channel, "send", slowly)
-    queries = [Query(0, 0.0001, "message")] * (asking.TRIED + asking.AT_ONCE)
-    with Askers(Model(cast(System, system), ("one",)), (), 3) as askers:
-        first, then = ({answer.taken for answer in askers.ask(queries)} for _ in range(2))
+    queries = [Query(0, 0.0001, "message")] * (asking.TRIAL_QUERIES + asking.BATCH_SIZE_MAX)
+    with StepPool(Model(cast(System, system), ("one",)), (), 3) as askers:
+        first, then = ({answer.taken for answer in askers.compute_steps(queries)} for _ in range(2))
     assert len(first) == 3
     assert then == {os.getpid()}

@@ -16,11 +16,11 @@ from kubeproof.conformance.explore.plain import (
     GlobalState,
     Move,
     UnderWay,
-    all_successors,
-    first_state,
-    is_inside,
-    moves,
-    successors,
+    generate_all_successors,
+    generate_moves,
+    generate_successors,
+    is_within_bounds,
+    make_initial_state,
     take,
 )
 from kubeproof.conformance.explore.system import Event, Eventually, Model, Recoverable, Step
@@ -45,8 +45,10 @@ def kind(move: Move) -> Hashable:
 
 def edges_of(model: Model) -> tuple[set[GlobalState], list[Edge]]:
     states = naive(model).states
-    taken = [(state, move, take(model, state, move)) for state in states for move in moves(model, state)]
-    return states, [(state, kind(move), end[1]) for state, move, end in taken if end is not None and is_inside(model, end[1])]
+    taken = [(state, move, take(model, state, move)) for state in states for move in generate_moves(model, state)]
+    return states, [
+        (state, kind(move), end[1]) for state, move, end in taken if end is not None and is_within_bounds(model, end[1])
+    ]
 
 
 def backwards(edges: list[Edge], goal: set[GlobalState]) -> set[GlobalState]:
@@ -74,15 +76,15 @@ def test_what_is_possible_from_everywhere(model: Model, goal: int, start: int, w
     edges: list[Edge] = [
         (state, None, reached)
         for state in states
-        for _, reached in successors(model, state)
+        for _, reached in generate_successors(model, state)
         if not (without and reached.budgets[place] != state.budgets[place])
     ]
     good = backwards(edges, {state for state in states if among(last, state.locals)})
     stuck = {state for state in states if among(begin, state.locals)} - good
-    way = liveness.unrecoverable(explored(model), wanted)
+    way = liveness.find_unrecoverable_path(explored(model), wanted)
     assert (way is not None) == bool(stuck)
     if way is not None:
-        assert (way[-1][1] if way else first_state(model)) in stuck
+        assert (way[-1][1] if way else make_initial_state(model)) in stuck
 
 
 @pytest.mark.long
@@ -93,11 +95,11 @@ def test_what_is_possible_from_everywhere_is_so_of_orbits(model: Model, number: 
         return any(isinstance(local, tuple) and local[0] == number for local in locals_)
 
     wanted = Recoverable("r", "", reached)
-    ways = [liveness.unrecoverable(explored(each), wanted) for each in (model, replace(model, symmetry=None))]
+    ways = [liveness.find_unrecoverable_path(explored(each), wanted) for each in (model, replace(model, symmetry=None))]
     assert [way is None for way in ways] in ([True, True], [False, False])
     if ways[0] is not None and ways[1] is not None:
         assert len(ways[0]) == len(ways[1])
-        assert orbits(model, {ways[0][-1][1] if ways[0] else first_state(model)}) == 1
+        assert orbits(model, {ways[0][-1][1] if ways[0] else make_initial_state(model)}) == 1
 
 
 def fair_forever(inside: set[GlobalState], edges: list[Edge]) -> set[GlobalState]:
@@ -134,22 +136,22 @@ def test_what_happens_in_every_fair_run(model: Model, goal: int, start: int, mov
         for source, what, target in edges
     ]
     elsewhere = {state for state in states if not among(last, state.locals)}
-    ends = {state for state in elsewhere if not list(all_successors(model, state))}
+    ends = {state for state in elsewhere if not list(generate_all_successors(model, state))}
     bad = fair_forever(elsewhere, edges) | ends
     within = [edge for edge in edges if edge[0] in elsewhere and edge[2] in elsewhere]
     expected = bool({state for state in elsewhere if among(begin, state.locals)} & backwards(within, bad))
-    lasso = liveness.never(explored(model), wanted)
+    lasso = liveness.find_lasso(explored(model), wanted)
     assert (lasso is not None) == expected
     if lasso is not None:
         check_lasso(model, lasso, last, begin, unfair)
 
 
 def check_lasso(model: Model, lasso: liveness.Lasso, last: Hashable, begin: Hashable, unfair: frozenset[str]) -> None:
-    way = [first_state(model), *(state for _, state in lasso.way)]
+    way = [make_initial_state(model), *(state for _, state in lasso.way)]
     met = max(at for at, state in enumerate(way) if among(begin, state.locals))
     assert all(not among(last, state.locals) for state in way[met:])
     if not lasso.loop:
-        assert not list(all_successors(model, way[-1]))
+        assert not list(generate_all_successors(model, way[-1]))
         return
     loop = [state for _, state in lasso.loop]
     assert loop[-1] == way[-1]
@@ -183,8 +185,8 @@ def lit(*states: Hashable) -> bool:
 
 def test_fairness_makes_the_difference() -> None:
     model = Model(Lamp(), ("switch", "lamp"))
-    assert liveness.never(explored(model), Eventually("lit", "", lit)) is None
-    lasso = liveness.never(explored(model), Eventually("lit", "", lit, unfair=frozenset({"switch"})))
+    assert liveness.find_lasso(explored(model), Eventually("lit", "", lit)) is None
+    lasso = liveness.find_lasso(explored(model), Eventually("lit", "", lit, unfair=frozenset({"switch"})))
     assert lasso is not None
     assert {action.name for action, _ in lasso.loop} == {"blink"}
     assert not is_fair(model, [state for _, state in lasso.loop], frozenset())
@@ -208,7 +210,7 @@ def test_a_run_judges_what_must_be_possible_and_what_must_happen() -> None:
 def test_what_can_be_undone_is_recoverable() -> None:
     model = Model(Lamp(), ("switch", "lamp"))
     dark = Recoverable("dark", "", lambda *states: states == ("off", "dark"))
-    way = liveness.unrecoverable(explored(model), dark)
+    way = liveness.find_unrecoverable_path(explored(model), dark)
     assert way is not None
     assert [action.name for action, _ in way] == ["switch"]
-    assert liveness.unrecoverable(explored(model), replace(dark, goal=lit)) is None
+    assert liveness.find_unrecoverable_path(explored(model), replace(dark, goal=lit)) is None

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.explore import progress
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
-from kubeproof.conformance.explore.progress import line, progress_line
+from kubeproof.conformance.explore.progress import format_progress, progress_line
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.examples import two_phase_commit
 
@@ -39,8 +39,8 @@ def test_on_a_terminal_each_level_is_shown_and_the_line_cleared(monkeypatch: pyt
 
 
 def test_the_outlook_is_that_of_a_shrinking_series() -> None:
-    growing = line(Statistics(distinct=7_000, depth=2, levels=[1_000, 2_000, 4_000]), 2.0)
+    growing = format_progress(Statistics(distinct=7_000, depth=2, levels=[1_000, 2_000, 4_000]), 2.0)
     assert growing.startswith("7,000 states, 3,500/s, depth 2, ")
     assert growing.endswith("levels still grow")
-    shrinking = line(Statistics(distinct=7_000, depth=2, levels=[4_000, 2_000, 1_000]), 2.0)
+    shrinking = format_progress(Statistics(distinct=7_000, depth=2, levels=[4_000, 2_000, 1_000]), 2.0)
     assert shrinking.endswith("about 1,000 to come (0 s)")

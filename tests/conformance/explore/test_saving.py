@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 from kubeproof.conformance.explore import asking, known_steps, saving
-from kubeproof.conformance.explore.asking import Answer, Askers, Query
+from kubeproof.conformance.explore.asking import Query, QueryResult, StepPool
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -193,7 +193,7 @@ def test_a_violation_is_kept_though_a_second_search_finds_none(tmp_path: Path, m
 def test_damaged_steps_are_computed_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     computed = explore("two-phase-commit", BIG, Limits(), How(keeps_steps=True)).details["local_steps"]
-    [kept] = known_steps.folder().iterdir()
+    [kept] = known_steps.get_cache_folder().iterdir()
     names = sorted(path.name for path in kept.iterdir())
     assert len(names) > 5
     for number, name in enumerate(names):
@@ -219,8 +219,8 @@ NAMES = ("coordinator", "1", "2", "3")
 
 @pytest.fixture
 def _sharing_pays(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(asking, "SHARED_S", 0)
-    monkeypatch.setattr(asking, "FORKED_S", 0)
+    monkeypatch.setattr(asking, "PARALLEL_FROM_S", 0)
+    monkeypatch.setattr(asking, "FORK_AFTER_S", 0)
 
 
 def queries() -> list[Query]:
@@ -232,11 +232,11 @@ def queries() -> list[Query]:
 @pytest.mark.usefixtures("_sharing_pays")
 def test_children_answer_as_this_process_does() -> None:
     parts = ((1, PREPARE), (2, ABORT))
-    alone, shared = (Askers(Model(TwoPhaseCommit(3), NAMES), parts, processes) for processes in (1, 3))
+    alone, shared = (StepPool(Model(TwoPhaseCommit(3), NAMES), parts, processes) for processes in (1, 3))
     with alone, shared:
-        assert shared.ask(queries()) == alone.ask(queries())
-        assert shared.ask(queries()) == alone.ask(queries())
-        assert alone.ask(queries())[-1].parts == (Step("prepared", (Message(0, 1),)),)
+        assert shared.compute_steps(queries()) == alone.compute_steps(queries())
+        assert shared.compute_steps(queries()) == alone.compute_steps(queries())
+        assert alone.compute_steps(queries())[-1].parts == (Step("prepared", (Message(0, 1),)),)
 
 
 class Failing(TwoPhaseCommit):
@@ -246,7 +246,7 @@ class Failing(TwoPhaseCommit):
 
 @pytest.mark.usefixtures("_sharing_pays")
 def test_what_a_system_raises_in_a_child_is_raised_here() -> None:
-    with Askers(Model(Failing(3), NAMES), (), 2) as askers, pytest.raises(ValueError, match="0 cannot") as raised:
-        askers.ask([Query(0, "x", None)] * MANY + [Query(0, "x", Message(0, 1))])
+    with StepPool(Model(Failing(3), NAMES), (), 2) as askers, pytest.raises(ValueError, match="0 cannot") as raised:
+        askers.compute_steps([Query(0, "x", None)] * MANY + [Query(0, "x", Message(0, 1))])
     assert raised.value.__notes__[0] == f"coordinator: {Message(0, 1)}"
-    assert Answer().taken is None
+    assert QueryResult().taken is None

@@ -12,7 +12,7 @@ from kubeproof.conformance.explore import seen
 from kubeproof.conformance.explore.compiled.compiling import compiled, loop
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add, is_in_line
 from kubeproof.conformance.explore.compiled.tables import SHORT_LINE, Fingerprints, Words
-from kubeproof.conformance.explore.seen import LINES_MIN, Seen
+from kubeproof.conformance.explore.seen import LINES_MIN, VisitedStates
 
 
 @loop()
@@ -41,10 +41,10 @@ def fingerprints(count: int, seed: int = 1, least: int = 1) -> Words:
 
 def test_what_was_added_is_known_after_growing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(seen, "LARGE", 1 << 21)  # so that it grows both ways, and gives memory back
-    known = Seen()
+    known = VisitedStates()
     everything = fingerprints(3_000_000)
     for start in range(0, len(everything), 100_000):
-        known.make_room(start + 100_000)
+        known.reserve(start + 100_000)
         assert add_all(known.table, everything[start : start + 100_000]) == 100_000
     assert add_all(known.table, everything) == 0
     assert np.count_nonzero(known.table.words) == len(everything)
@@ -54,12 +54,12 @@ def test_what_was_added_is_known_after_growing(monkeypatch: pytest.MonkeyPatch) 
 def test_what_was_added_is_known_after_fingerprints_are_shortened(monkeypatch: pytest.MonkeyPatch) -> None:
     """They are all in the last lines of the table, which become as full as any may be."""
     monkeypatch.setattr(seen, "SHORT_FROM", 2 * seen.SLOTS_MIN)
-    known, part = Seen(), 100
+    known, part = VisitedStates(), 100
     some = fingerprints(LINES_MIN * SHORT_LINE // part, least=2**64 - 2**64 // part)
     few = some[:5000]
     assert add_all(known.table, few) == len(few)
     for full in (0.114, 0.044):
-        known.make_room(known.room + 1)
+        known.reserve(known.capacity + 1)
         assert add_all(known.table, few) == 0
         add_all(known.table, some)
         assert add_all(known.table, some) == 0
@@ -71,7 +71,7 @@ def test_what_was_added_is_known_after_fingerprints_are_shortened(monkeypatch: p
 
 def test_lines_tell_apart_what_differs_in_one_bit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(seen, "SHORT_FROM", 0)
-    known = Seen()
+    known = VisitedStates()
     one = int(fingerprints(1)[0])
     near = np.array([one, *(one ^ 1 << bit for bit in range(64))], np.uint64)
     assert add_all(known.table, near) == len(near)
@@ -80,25 +80,25 @@ def test_lines_tell_apart_what_differs_in_one_bit(monkeypatch: pytest.MonkeyPatc
 
 def test_a_large_table_takes_little_memory_for_each_state() -> None:
     """It is largest for each state in the moment in which it has just grown."""
-    known, slots, states = Seen(), seen.LARGE, seen.LARGE * seen.LOAD_MAX_LARGE
+    known, slots, states = VisitedStates(), seen.LARGE, seen.LARGE * seen.LOAD_MAX_LARGE
     while states < 10**9:
-        slots = seen.grown(slots)
-        known._make(slots)
+        slots = seen.choose_next_size(slots)
+        known._allocate(slots)
         size = sum(each.nbytes for each in known.table)
         assert size / states < (13.4 if states < 2 * 10**8 else 8.1)
-        states = known.room
+        states = known.capacity
     assert size / states < 6.4
 
 
 @pytest.mark.long
 def test_numbers_move_along() -> None:
-    known = Seen(numbered=True)
+    known = VisitedStates(numbered=True)
     some = fingerprints(1000)
     for number, fingerprint in enumerate(some):
         slot, new = place_of(known.table.words, fingerprint)
         assert new
         known.numbers[slot] = number
-    known.make_room(5_000_000)
+    known.reserve(5_000_000)
     assert [known.numbers[place_of(known.table.words, fingerprint)[0]] for fingerprint in some] == list(range(1000))
 
 
@@ -113,9 +113,9 @@ def place_of(words: Any, fingerprint: Any) -> Any:
 def test_threads_add_each_fingerprint_once(is_short: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     if is_short:
         monkeypatch.setattr(seen, "SHORT_FROM", 0)
-    known = Seen()
+    known = VisitedStates()
     shared = fingerprints(400_000, least=2**64 - 2**64 // 500 if is_short else 1)  # so that lines are full
-    known.make_room(len(shared))
+    known.reserve(len(shared))
     add_all(known.table, shared[:1])  # compiles
     with ThreadPoolExecutor(4) as executor:
         added = sum(executor.map(lambda _: add_all(known.table, shared), range(4)))
@@ -128,7 +128,7 @@ def test_threads_add_each_fingerprint_once(is_short: bool, monkeypatch: pytest.M
 
 def test_fingerprints_that_begin_alike_are_told_apart() -> None:
     """They all have the same first slot, the last one of the table."""
-    known = Seen()
+    known = VisitedStates()
     alike = np.uint64(0xFFFFFFFF00000000) + np.arange(1, 1000, dtype=np.uint64)
     assert add_all(known.table, alike) == len(alike)
     assert add_all(known.table, alike) == 0

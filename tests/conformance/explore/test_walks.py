@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from kubeproof.conformance.explore.counterexample import Way, shortest
-from kubeproof.conformance.explore.plain import broken, first_state, successors
+from kubeproof.conformance.explore.plain import find_violated_invariant, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.walks import Walker
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -18,8 +18,8 @@ from kubeproof.conformance.scenarios.walk import walk
 
 def is_way(model: Model, way: Way) -> bool:
     """Whether each step is one of the plain system."""
-    states = [first_state(model), *(state for _, state in way)]
-    return all(after in [reached for _, reached in successors(model, before)] for before, after in pairwise(states))
+    states = [make_initial_state(model), *(state for _, state in way)]
+    return all(after in [reached for _, reached in generate_successors(model, before)] for before, after in pairwise(states))
 
 
 @pytest.mark.long
@@ -33,8 +33,8 @@ def test_what_is_found_breaks_the_property_in_its_last_state_only(name: str, see
     assert found is not None
     assert found.property.id == load(name).property
     assert is_way(model, found.way)
-    assert broken(model, found.way[-1][1]) is found.property
-    assert all(broken(model, state) is None for _, state in found.way[:-1])
+    assert find_violated_invariant(model, found.way[-1][1]) is found.property
+    assert all(find_violated_invariant(model, state) is None for _, state in found.way[:-1])
 
 
 @pytest.mark.parametrize("name", ["register-two-servers", "raft-vote-granted-twice"])
@@ -78,6 +78,6 @@ def test_what_is_found_is_told_though_there_is_no_time_to_make_it_short(monkeypa
     def out_of_time(*_: object) -> None:
         raise LimitReached("too late")
 
-    monkeypatch.setattr(Walker, "_shrunk", out_of_time)
+    monkeypatch.setattr(Walker, "_omit_moves", out_of_time)
     result = walk("raft-vote-granted-twice", load("raft-vote-granted-twice"), 20_000, 1, Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "election_safety")

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.histories import NEVER, REJECTED, UNKNOWN, Model, Operation, explain, judge
 from kubeproof.conformance.histories.append_log import AppendLog
-from kubeproof.conformance.histories.history import partitioned
+from kubeproof.conformance.histories.history import partition_history
 from kubeproof.conformance.histories.model import CasRegister
 from kubeproof.conformance.histories.transactions import Transactions
 from kubeproof.conformance.run.limits import Limits
@@ -112,7 +112,7 @@ def test_minimal_cores(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch)
             continue
         core = explanation.core
         sizes.add(len(core))
-        [part] = [each for each in partitioned(operations, traffic.model.partition) if explanation.stuck in each]
+        [part] = [each for each in partition_history(operations, traffic.model.partition) if explanation.stuck in each]
         assert core
         assert not is_linearizable(traffic.model, weakened(part, core)), seed
         for each in core:

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from kubeproof.conformance.nodes import etcd_raft_go
-from kubeproof.conformance.scenarios.scenario import Scenario, checked, load
+from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 
 NODE = etcd_raft_go.PROGRAM
 
@@ -27,4 +27,4 @@ def nodes_of(name: str, node: str, bugs: list[str], leaves_out: list[str], *sett
         distinct=[],
         refines=[],
     )
-    return checked(name, theirs, settings)
+    return validate_scenario(name, theirs, settings)

@@ -12,8 +12,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from kubeproof.conformance.explore.asking import Answer as Asked
-from kubeproof.conformance.explore.asking import Askers, Query
+from kubeproof.conformance.explore.asking import Query, StepPool
+from kubeproof.conformance.explore.asking import QueryResult as Asked
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event as ExploreEvent
@@ -222,8 +222,8 @@ def _asked_by_two(child: Child) -> set[Asked]:
     model = cluster(child, 3)
     candidate = model.system.step(0, model.system.initial()[0], ExploreEvent(CAMPAIGN))
     assert candidate is not None
-    with Askers(model, [], 2) as askers:
-        return set(askers.ask([Query(0, candidate.state, None)] * 1000))
+    with StepPool(model, [], 2) as askers:
+        return set(askers.compute_steps([Query(0, candidate.state, None)] * 1000))
 
 
 def _reached(answer: Answer | None) -> State:

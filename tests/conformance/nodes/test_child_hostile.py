@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.child import Child
-from kubeproof.conformance.nodes.retake import random_way, retake
+from kubeproof.conformance.nodes.retake import draw_random_path, retake
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.nodes.programs import cluster, edited, written
@@ -267,6 +267,6 @@ def test_who_keeps_his_word_does_the_same_on_random_ways(tmp_path: Path) -> None
 
 def retake_random_ways(child: Child, explored: Model, count: int) -> None:
     for seed in range(count):
-        way = random_way(explored, 10, Random(seed))
+        way = draw_random_path(explored, 10, Random(seed))
         assert len(way) > 2
         retake(child, way)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.cluster import BREAK, model
 from kubeproof.conformance.nodes.member import Member, Panicked
@@ -21,39 +21,39 @@ from tests.conformance.nodes.counters import Counters
 def after(explored: Model, state: GlobalState, *names: str) -> GlobalState:
     """The state behind the first of the events with these names, one after the other."""
     for name in names:
-        state = next(reached for action, reached in successors(explored, state) if action.name == name)
+        state = next(reached for action, reached in generate_successors(explored, state) if action.name == name)
     return state
 
 
 def names(explored: Model, state: GlobalState) -> set[str]:
-    return {action.name for action, _ in successors(explored, state)}
+    return {action.name for action, _ in generate_successors(explored, state)}
 
 
 def test_messages_arrive_in_order_on_connections_and_in_any_order_as_datagrams() -> None:
     for capacity, arrive in ((2, {1}), (0, {1, 2})):
         cluster = model(Counters(2), 2, 1, {"proposals": 2}, capacity=capacity, messages=4)
-        sent = after(cluster, first_state(cluster), "propose", "propose")
-        arrived = [reached.locals[1] for action, reached in successors(cluster, sent) if action.name == "receive"]
+        sent = after(cluster, make_initial_state(cluster), "propose", "propose")
+        arrived = [reached.locals[1] for action, reached in generate_successors(cluster, sent) if action.name == "receive"]
         assert {each.state[1] for each in arrived if isinstance(each, Member)} == arrive  # type: ignore[index]
 
 
 def test_a_connection_takes_no_more_than_its_capacity() -> None:
     cluster = model(Counters(2), 2, 1, {"proposals": 3}, capacity=2)
-    assert "propose" not in names(cluster, after(cluster, first_state(cluster), "propose", "propose"))
+    assert "propose" not in names(cluster, after(cluster, make_initial_state(cluster), "propose", "propose"))
 
 
 def test_what_is_under_way_is_lost_when_a_connection_breaks_or_a_node_restarts() -> None:
     cluster = model(Counters(3), 3, 1, {"proposals": 1, "restarts": 1, "breaks": 1}, capacity=1)
-    sent = after(cluster, first_state(cluster), "propose")
+    sent = after(cluster, make_initial_state(cluster), "propose")
     assert len(sent.messages) == 2
     assert len(after(cluster, sent, BREAK).messages) == 1
-    restarted = [reached for action, reached in successors(cluster, sent) if action.name == "restart"]
+    restarted = [reached for action, reached in generate_successors(cluster, sent) if action.name == "restart"]
     assert sorted(len(each.messages) for each in restarted) == [0, 1, 1]
 
 
 def test_nobody_campaigns_beyond_the_last_term() -> None:
     cluster = model(Counters(2), 2, 1, {})
-    first = first_state(cluster)
+    first = make_initial_state(cluster)
     assert "campaign" in names(cluster, first)
     assert "campaign" not in names(cluster, after(cluster, first, "campaign"))
 
@@ -68,13 +68,13 @@ class Campaigners(Counters):
 def test_only_candidates_campaign() -> None:
     for candidates, campaign in ((1, {0}), (2, {0, 1}), (0, {0, 1, 2})):
         cluster = model(Campaigners(3), 3, 1, {}, candidates=candidates)
-        actions = [action for action, _ in successors(cluster, first_state(cluster))]
+        actions = [action for action, _ in generate_successors(cluster, make_initial_state(cluster))]
         assert {action.component for action in actions if action.name == "campaign"} == campaign
 
 
 def test_a_node_that_dies_breaks_a_property_and_hears_nothing() -> None:
     cluster = model(Counters(2, dies_at=2), 2, 1, {"proposals": 3}, messages=4)
-    dead = after(cluster, first_state(cluster), "propose", "propose")
+    dead = after(cluster, make_initial_state(cluster), "propose", "propose")
     assert dead.locals[0] == Panicked(1, "one too many")
     with pytest.raises(Broken) as broken:
         Exploration(cluster, Limits()).run()

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.nodes import etcd_raft_go
-from kubeproof.conformance.nodes.catalogue import REFERENCE, node_of
+from kubeproof.conformance.nodes.catalogue import REFERENCE, create_node
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
@@ -139,6 +139,6 @@ def test_a_state_that_keeps_no_copies_is_not_restored() -> None:
 def test_who_has_not_built_it_is_told_how(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     with pytest.raises(InvalidInput, match=r"etcd-raft is not built.*kubeproof adapters"):
-        node_of(NODE, 3, {})
+        create_node(NODE, 3, {})
     monkeypatch.setenv("PATH", "")
     assert "install Go 1.26" in str(etcd_raft_go.why_not_built())

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from msgspec import json
 
-from kubeproof.conformance.explore.plain import first_state
+from kubeproof.conformance.explore.plain import make_initial_state
 from kubeproof.conformance.nodes import properties
-from kubeproof.conformance.nodes.catalogue import node_of
+from kubeproof.conformance.nodes.catalogue import create_node
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.node import Event, Panic, Role, Sent
 from kubeproof.conformance.nodes.programs import HASHICORP, PROGRAMS, TIKV, Program
@@ -21,7 +21,7 @@ from kubeproof.conformance.scenarios import recorded, track_record, verify
 from kubeproof.conformance.scenarios.compare import compare_observable
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.scenarios.scenario import FULL, shipped
+from kubeproof.conformance.scenarios.scenario import FULL, list_shipped
 
 DOCS = Path(__file__).parents[3] / "docs"
 STALE_ENTRIES = DOCS / "findings" / "hashicorp-raft-stale-entries.ndjson"
@@ -29,14 +29,14 @@ PRIORITIES = "tikv-raft-pre-vote-rejected-in-term-zero"
 
 
 def needs(program: Program) -> pytest.MarkDecorator:
-    return pytest.mark.skipif(not program.is_built(), reason=str(program.why_not_built()))
+    return pytest.mark.skipif(not program.is_built(), reason=str(program.explain_not_built()))
 
 
 BOTH = [pytest.param(each.name, marks=needs(each)) for each in (HASHICORP, TIKV)]
 SCENARIOS = [
     pytest.param(path.stem, marks=needs(program))
     for program in (HASHICORP, TIKV)
-    for path in shipped(FULL)
+    for path in list_shipped(FULL)
     if path.stem.startswith(program.name)
 ]
 
@@ -47,7 +47,7 @@ def _evidence_goes_elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 
 
 def child(name: str, **options: bool) -> Child:
-    node = node_of(name, 3, options)
+    node = create_node(name, 3, options)
     assert isinstance(node, Child)
     return node
 
@@ -55,14 +55,14 @@ def child(name: str, **options: bool) -> Child:
 @pytest.mark.long
 def test_what_is_not_built_is_named_and_not_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert verify.skipped() == (
+    assert verify.describe_skipped() == (
         "skipped, and not counted: hashicorp-raft-restart, tikv-raft-restart "
         "(`kubeproof adapters hashicorp-raft tikv-raft` builds the nodes)"
     )
-    assert "nodes of other libraries" not in [name for name, _ in verify.groups(1, Limits)]
-    assert "`kubeproof adapters tikv-raft`" in str(track_record.left_out(track_record.load_bugs()[PRIORITIES]))
+    assert "nodes of other libraries" not in [name for name, _ in verify.run_groups(1, Limits)]
+    assert "`kubeproof adapters tikv-raft`" in str(track_record.find_skip_reason(track_record.load_bugs()[PRIORITIES]))
     with pytest.raises(InvalidInput, match="tikv-raft is not built"):
-        track_record.judge(PRIORITIES, Limits())
+        track_record.check_bug(PRIORITIES, Limits())
 
 
 @pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
@@ -129,7 +129,7 @@ def test_a_response_before_the_write_is_found() -> None:
 @pytest.mark.slow
 @needs(TIKV)
 def test_the_documented_bug_is_found_and_its_control_holds() -> None:
-    result = track_record.judge(PRIORITIES, Limits())
+    result = track_record.check_bug(PRIORITIES, Limits())
     assert (result.verdict, result.details["steps"]) == (Verdict.HOLDS, 2)
 
 
@@ -150,9 +150,9 @@ def test_tikv_differs_from_etcd_in_two_ways() -> None:
 @needs(HASHICORP)
 def test_a_stale_entry_is_committed_in_the_last_step_of_the_finding() -> None:
     assert replay(str(STALE_ENTRIES), Limits()).verdict is Verdict.HOLDS
-    scenario, numbers = recorded.scenario_of(json.decode(STALE_ENTRIES.read_bytes().splitlines()[0], type=Header))
+    scenario, numbers = recorded.read_header(json.decode(STALE_ENTRIES.read_bytes().splitlines()[0], type=Header))
     model = scenario.model()
     cluster: Any = model.system
-    states = [first_state(model), *[state for _, state in recorded.take(model, numbers, Limits())]]
+    states = [make_initial_state(model), *[state for _, state in recorded.take(model, numbers, Limits())]]
     agree = [properties.state_machine_safety(*map(cluster.observe, state.locals[2:])) for state in states]
     assert agree == [True] * 33 + [False]

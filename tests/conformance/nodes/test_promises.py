@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.nodes import properties
-from kubeproof.conformance.nodes.member import Member, after, broken_promises
+from kubeproof.conformance.nodes.member import Member, advance_member, find_violated_properties
 from kubeproof.conformance.nodes.node import RESTART, Answer, Entry, Observed, Progress, Role, Sent
 
 LOG = (Entry(1, 0), Entry(2, 1, "a"), Entry(3, 1, "b"))
@@ -77,49 +77,49 @@ OF_STEPS = [
 
 @pytest.mark.parametrize(("promise", "before", "sound", "wrong"), OF_STEPS)
 def test_steps(promise: str, before: Observed, sound: Observed, wrong: Observed) -> None:
-    assert broken_promises(before, sound, 2, restarts=False) == []
-    assert broken_promises(before, wrong, 2, restarts=False) == [promise]
+    assert find_violated_properties(before, sound, 2, restarts=False) == []
+    assert find_violated_properties(before, wrong, 2, restarts=False) == [promise]
 
 
 def test_all_promises_of_steps_are_tried() -> None:
-    assert {promise for promise, *_ in OF_STEPS} == set(properties.OF_STEPS)
+    assert {promise for promise, *_ in OF_STEPS} == set(properties.STEP_PROPERTIES)
 
 
 def test_what_a_restart_may_do() -> None:
     forgotten = changed(LEADER, role=Role.FOLLOWER, commit_index=0, progress=())
-    assert broken_promises(LEADER, forgotten, 0, restarts=True) == []
-    assert broken_promises(LEADER, forgotten, 0, restarts=False) == ["commit_index_never_falls"]
+    assert find_violated_properties(LEADER, forgotten, 0, restarts=True) == []
+    assert find_violated_properties(LEADER, forgotten, 0, restarts=False) == ["commit_index_never_falls"]
 
 
 def test_what_was_compacted_is_kept() -> None:
     compacted = changed(FOLLOWER, log=(Entry(2, 1, "a"), LOG[2]))
-    assert broken_promises(FOLLOWER, compacted, 3, restarts=False) == []
-    assert broken_promises(FOLLOWER, changed(FOLLOWER, log=()), 3, restarts=False) == ["acknowledged_entries_kept"]
+    assert find_violated_properties(FOLLOWER, compacted, 3, restarts=False) == []
+    assert find_violated_properties(FOLLOWER, changed(FOLLOWER, log=()), 3, restarts=False) == ["acknowledged_entries_kept"]
 
 
 def test_what_was_acknowledged_is_remembered_for_a_term() -> None:
     told = Answer("s", (Sent(1, "answer", "", term=2, acknowledges=3),))
-    member = after(Member(2, "s"), FOLLOWER, FOLLOWER, told, "receive")
+    member = advance_member(Member(2, "s"), FOLLOWER, FOLLOWER, told, "receive")
     assert member.acknowledged == 3
     erased = changed(FOLLOWER, log=LOG[:2])
-    assert after(member, FOLLOWER, erased, Answer("t"), RESTART).broken == ("acknowledged_entries_kept",)
+    assert advance_member(member, FOLLOWER, erased, Answer("t"), RESTART).broken == ("acknowledged_entries_kept",)
     newer = changed(erased, term=3)
-    assert after(member, FOLLOWER, newer, Answer("t"), "receive") == Member(2, "t")
+    assert advance_member(member, FOLLOWER, newer, Answer("t"), "receive") == Member(2, "t")
 
 
 def test_an_acknowledgement_of_another_term_is_none() -> None:
     told = Answer("s", (Sent(1, "answer", "", term=1, acknowledges=3),))
-    assert after(Member(2, "s"), FOLLOWER, FOLLOWER, told, "receive").acknowledged == 0
+    assert advance_member(Member(2, "s"), FOLLOWER, FOLLOWER, told, "receive").acknowledged == 0
 
 
 def test_what_is_only_seen_in_passing_is_judged() -> None:
     passing = Answer("s", between=(changed(FOLLOWER, commit_index=1),))
-    assert after(Member(2, "s"), FOLLOWER, FOLLOWER, passing, "receive").broken == ("commit_index_never_falls",)
+    assert advance_member(Member(2, "s"), FOLLOWER, FOLLOWER, passing, "receive").broken == ("commit_index_never_falls",)
 
 
 def test_compacted_entries_are_kept_though_their_data_is_gone() -> None:
     compacted = changed(FOLLOWER, log=(Entry(2, 1), LOG[2]))
-    assert broken_promises(FOLLOWER, compacted, 3, restarts=False) == []
-    assert broken_promises(compacted, FOLLOWER, 3, restarts=True) == []
+    assert find_violated_properties(FOLLOWER, compacted, 3, restarts=False) == []
+    assert find_violated_properties(compacted, FOLLOWER, 3, restarts=True) == []
     for log in ((Entry(2, 2), LOG[2]), (Entry(2, 1),), (Entry(2, 1), Entry(3, 1, "x"))):
-        assert broken_promises(FOLLOWER, changed(FOLLOWER, log=log), 3, restarts=False) == ["acknowledged_entries_kept"]
+        assert find_violated_properties(FOLLOWER, changed(FOLLOWER, log=log), 3, restarts=False) == ["acknowledged_entries_kept"]

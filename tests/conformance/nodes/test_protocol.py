@@ -13,9 +13,9 @@ from msgspec import json
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.child import Child
-from kubeproof.conformance.nodes.options import every_option
+from kubeproof.conformance.nodes.options import collect_all_options
 from kubeproof.conformance.nodes.process import Process
-from kubeproof.conformance.nodes.protocol import STANDARD_EVENTS, Greeting, Situation, Stepped, encoded
+from kubeproof.conformance.nodes.protocol import STANDARD_EVENTS, Greeting, Situation, Stepped, encode_canonically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model.member import _EFFECTS
 from kubeproof.conformance.systems.raft.model.setup import Setup
@@ -47,7 +47,7 @@ def test_the_stored_schema_is_current() -> None:
 
 def test_the_page_names_every_event_and_option() -> None:
     page = PAGE.read_text()
-    assert [name for name in (*STANDARD_EVENTS, *_EFFECTS, *every_option(Setup())) if f"`{name}`" not in page] == []
+    assert [name for name in (*STANDARD_EVENTS, *_EFFECTS, *collect_all_options(Setup())) if f"`{name}`" not in page] == []
 
 
 @pytest.mark.parametrize(
@@ -65,8 +65,8 @@ def test_the_page_names_every_event_and_option() -> None:
 def test_null_is_the_same_as_nothing(type_: type, required: dict[str, Any], optional: str) -> None:
     with_null = required | dict.fromkeys(optional.split())
     assert ANSWER.is_valid(with_null)
-    one, other = [json.decode(encoded(each), type=type_) for each in (with_null, required)]
-    assert (one, encoded(one)) == (other, encoded(other))
+    one, other = [json.decode(encode_canonically(each), type=type_) for each in (with_null, required)]
+    assert (one, encode_canonically(one)) == (other, encode_canonically(other))
 
 
 def test_it_is_a_schema() -> None:

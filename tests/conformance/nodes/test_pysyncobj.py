@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.cli import over_tcp
-from kubeproof.conformance.nodes.catalogue import node_of
+from kubeproof.conformance.nodes.catalogue import create_node
 from kubeproof.conformance.nodes.node import CAMPAIGN, HEARTBEAT, PROPOSE, RESTART, Answer, Event, Panic, Role, Sent
 from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
-from kubeproof.conformance.nodes.pysyncobj.process import LEADER, Local, frozen, thawed
+from kubeproof.conformance.nodes.pysyncobj.process import LEADER, Local, freeze_message, thaw_message
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios import track_record as bugs
@@ -35,9 +35,9 @@ needed = pytest.mark.skipif(
 @pytest.mark.parametrize("id_", sample(ROWS, QUICK))
 def test_each_bug_is_found_where_it_is_and_only_there(id_: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    result = bugs.judge(id_, Limits())
+    result = bugs.check_bug(id_, Limits())
     assert (result.verdict, result.message) == (Verdict.HOLDS, "")
-    assert result.details["states"] == ROWS[id_].pinned()
+    assert result.details["states"] == ROWS[id_].get_pinned_count()
     (run,) = map(str, tmp_path.rglob("*.ndjson"))
     assert over_tcp.retake(run).endswith(f"steps again over TCP; {ROWS[id_].property} is broken")
 
@@ -45,15 +45,15 @@ def test_each_bug_is_found_where_it_is_and_only_there(id_: str, tmp_path: Path, 
 def test_a_row_whose_version_is_not_there_is_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     id_, scenario = next(iter(ROWS.items()))
-    assert "is not installed: `kubeproof adapters`" in str(bugs.left_out(scenario))
+    assert "is not installed: `kubeproof adapters`" in str(bugs.find_skip_reason(scenario))
     with pytest.raises(InvalidInput, match="is not installed"):
-        bugs.judge(id_, Limits())
+        bugs.check_bug(id_, Limits())
 
 
 @pytest.mark.parametrize("name", ["pysyncobj-1.0", "pysyncobj-"])
 def test_other_names_are_refused(name: str) -> None:
     with pytest.raises(InvalidInput, match="expected pysyncobj-"):
-        node_of(name, 3, {})
+        create_node(name, 3, {})
 
 
 @pytest.mark.long
@@ -133,7 +133,7 @@ def test_a_loaded_state_is_read_back(version: str) -> None:
     node = PySyncObj(version, 3)
     log = ((b"\x00", 1, 0), (b"\x00", 2, 1), (b"\x01a", 3, 4))
     state = Local(LEADER, 4, 1, 0, 1, log, 2, 2, 1, (4, 3), (2, 0))
-    assert node._loaded(1, state).read(1) == state
+    assert node._load(1, state).read(1) == state
 
 
 @pytest.mark.long
@@ -146,5 +146,5 @@ def test_what_it_dies_of_is_told() -> None:
 
 @pytest.mark.parametrize("message", [{"type": "a", "entries": [(b"x", 1, 2)]}, {"type": "b", "term": 1, "success": True}])
 def test_messages_are_hashable_and_the_same_again(message: dict[str, Any]) -> None:
-    assert hash(frozen(message)) == hash(frozen(dict(reversed(message.items()))))
-    assert thawed(frozen(message)) == message
+    assert hash(freeze_message(message)) == hash(freeze_message(dict(reversed(message.items()))))
+    assert thaw_message(freeze_message(message)) == message

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.cli import over_tcp
 from kubeproof.conformance.explore.counterexample import Way, shortest
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Model, Step
 from kubeproof.conformance.nodes.cluster import model as cluster
 from kubeproof.conformance.nodes.member import Member, Panicked
@@ -169,10 +169,10 @@ def test_where_nothing_is_found_random_ways_are_taken_again() -> None:
 def test_restarts_and_breaks_are_taken_again(tcp: bool) -> None:
     """Member 1 leads, restarts and leads again; then the connection breaks with messages on it."""
     model = cluster(PySyncObj(NEW, 2), 2, 2, {"proposals": 1, "restarts": 1, "heartbeats": None, "breaks": 1}, capacity=3)
-    way, state = Way(), first_state(model)
+    way, state = Way(), make_initial_state(model)
     elected = ["campaign", "receive", "receive"]
     for name in (*elected, "propose", "restart", *elected, "heartbeat", "break", "heartbeat", "receive"):
-        way.append(next(reached for reached in successors(model, state) if reached[0].name == name))
+        way.append(next(reached for reached in generate_successors(model, state) if reached[0].name == name))
         state = way[-1][1]
     node_of(model).retake([way], over_tcp=tcp)
     leader = state.locals[0]
@@ -193,7 +193,7 @@ def test_a_process_that_cannot_begin_says_why(tmp_path: Path, monkeypatch: pytes
 @pytest.mark.long
 @needed
 def test_a_process_that_takes_too_long_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(scratch, "TAKES_S", 0.01)
+    monkeypatch.setattr(scratch, "TIMEOUT_S", 0.01)
     with pytest.raises(InvalidInput, match=r"more than 0\.01 s"):
         PySyncObj(NEW, 2).retake([[]])
 

@@ -14,19 +14,28 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.explore.plain import first_state, successors
-from kubeproof.conformance.nodes.catalogue import RAFTOS, node_of, not_installed
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
+from kubeproof.conformance.nodes.catalogue import RAFTOS, create_node, explain_not_installed
 from kubeproof.conformance.nodes.node import CAMPAIGN, HEARTBEAT, PROPOSE, RESTART, Answer, Event, Panic, Role, Sent
 from kubeproof.conformance.nodes.pysyncobj import versions
 from kubeproof.conformance.nodes.raftos import Raftos
-from kubeproof.conformance.nodes.raftos.process import FOLLOWER, LEADER, STEP_DOWN, Local, Process, Surroundings, frozen, thawed
+from kubeproof.conformance.nodes.raftos.process import (
+    FOLLOWER,
+    LEADER,
+    STEP_DOWN,
+    FakeEnvironment,
+    Local,
+    Process,
+    freeze_message,
+    thaw_message,
+)
 from kubeproof.conformance.nodes.raftos.release import RELEASE
-from kubeproof.conformance.nodes.raftos.scratch import first_difference
-from kubeproof.conformance.nodes.retake import random_way
+from kubeproof.conformance.nodes.raftos.scratch import find_first_difference
+from kubeproof.conformance.nodes.retake import draw_random_path
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
-from kubeproof.conformance.scenarios.scenario import FULL, Scenario, checked, load, shipped
+from kubeproof.conformance.scenarios.scenario import FULL, Scenario, list_shipped, load, validate_scenario
 from tests.sampling import sample
 
 needed = pytest.mark.skipif(not RELEASE.is_installed(), reason="raftos is not installed: `kubeproof adapters`")
@@ -52,11 +61,13 @@ FOUND = {
 
 def explored(**changes: object) -> Scenario:
     """A scenario of it of which all properties are asked, unless `leaves_out` says otherwise."""
-    return checked("ours", msgspec.convert({"system": "cluster", "node": RAFTOS, "expected": "holds", **changes}, Scenario))
+    return validate_scenario(
+        "ours", msgspec.convert({"system": "cluster", "node": RAFTOS, "expected": "holds", **changes}, Scenario)
+    )
 
 
 def test_every_scenario_of_it_is_here() -> None:
-    assert {path.stem for path in shipped(FULL) if path.stem.startswith("raftos-")} == set(FOUND)
+    assert {path.stem for path in list_shipped(FULL) if path.stem.startswith("raftos-")} == set(FOUND)
 
 
 @pytest.mark.long
@@ -67,7 +78,7 @@ def test_what_is_wrong_is_found_and_comes_again_from_scratch(name: str, tmp_path
     scenario = load(name)
     result = explore_scenario(name, scenario, Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, scenario.property), result.message
-    assert (result.details["distinct"], result.details["steps"]) == (scenario.pinned(), FOUND[name])
+    assert (result.details["distinct"], result.details["steps"]) == (scenario.get_pinned_count(), FOUND[name])
 
 
 @needed
@@ -105,15 +116,15 @@ def test_messages_in_order_do_no_harm() -> None:
 
 def test_it_is_left_out_where_it_is_not_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert not_installed(RAFTOS) == "raftos 0.2.6 is not installed: `kubeproof adapters` does that"
+    assert explain_not_installed(RAFTOS) == "raftos 0.2.6 is not installed: `kubeproof adapters` does that"
     with pytest.raises(InvalidInput, match="is not installed"):
-        node_of(RAFTOS, 3, {})
+        create_node(RAFTOS, 3, {})
 
 
 def test_a_group_is_explored_without_what_is_not_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(
-        "kubeproof.conformance.scenarios.scenario.shipped", lambda _: [Path("raftos-two-leaders"), Path("register")]
+        "kubeproof.conformance.scenarios.scenario.list_shipped", lambda _: [Path("raftos-two-leaders"), Path("register")]
     )
     done = CliRunner().invoke(cli, ["explore", "--group", "full", "--threads", "1"])
     assert done.exit_code == 0
@@ -132,7 +143,7 @@ def test_nothing_of_it_stays_where_it_would_be_imported() -> None:
 @needed
 def test_it_has_no_options() -> None:
     with pytest.raises(InvalidInput, match="expected none as options"):
-        node_of(RAFTOS, 3, {"command_bytes": 2})
+        create_node(RAFTOS, 3, {"command_bytes": 2})
 
 
 # ---- one node
@@ -201,7 +212,7 @@ def test_numbers_of_requests_make_no_difference() -> None:
 def test_a_loaded_state_is_read_back() -> None:
     log = tuple((term, "a") for term in range(1, 13))  # it reads its log again after every fifth entry
     for state in (Local(LEADER, 12, 1, 0, log, 2, 1, (4, 3), (2, 0)), Local(FOLLOWER, 12, 3, 0, log, 12, 12)):
-        process = Process(1, 3, Surroundings())
+        process = Process(1, 3, FakeEnvironment())
         process.load(state)
         assert process.read() == state
 
@@ -219,12 +230,12 @@ def test_what_it_dies_of_is_told() -> None:
 def test_a_way_that_it_would_not_take_is_noticed() -> None:
     """A state that was made up, and a message: from scratch other ones are seen."""
     model = explored(size={"terms": 1, "messages": 4}).model()
-    campaigns = next(way for way in successors(model, first_state(model)) if way[0].name == CAMPAIGN)
-    assert first_difference(3, [campaigns]) is None
+    campaigns = next(way for way in generate_successors(model, make_initial_state(model)) if way[0].name == CAMPAIGN)
+    assert find_first_difference(3, [campaigns]) is None
     action, state = campaigns
     (taken,) = action.taken
     silent = taken._replace(step=taken.step._replace(sends=()))
-    assert "step 1: was" in str(first_difference(3, [(action._replace(taken=(silent,)), state)]))
+    assert "step 1: was" in str(find_first_difference(3, [(action._replace(taken=(silent,)), state)]))
 
 
 @pytest.mark.long
@@ -232,8 +243,8 @@ def test_a_way_that_it_would_not_take_is_noticed() -> None:
 def test_random_ways_are_the_same_from_scratch() -> None:
     size = {"terms": 3, "proposals": 3, "restarts": 2, "messages": 6, "drops": 2, "duplicates": 2}
     model = explored(size=size).model()
-    ways = [random_way(model, 60, Random(seed)) for seed in range(5)]
-    assert [first_difference(3, way) for way in ways] == [None] * 5
+    ways = [draw_random_path(model, 60, Random(seed)) for seed in range(5)]
+    assert [find_first_difference(3, way) for way in ways] == [None] * 5
     taken = {action.name for way in ways for action, _ in way}
     assert {CAMPAIGN, STEP_DOWN, HEARTBEAT, RESTART, "receive"} <= taken
 
@@ -246,8 +257,8 @@ MESSAGES: tuple[dict[str, Any], ...] = (
 
 @pytest.mark.parametrize("message", MESSAGES, ids=lambda message: message["type"])
 def test_messages_are_hashable_and_the_same_again(message: dict[str, Any]) -> None:
-    assert hash(frozen(message)) == hash(frozen(dict(reversed(message.items()))))
-    assert thawed(frozen(message)) == message
+    assert hash(freeze_message(message)) == hash(freeze_message(dict(reversed(message.items()))))
+    assert thaw_message(freeze_message(message)) == message
 
 
 # ---- its default serializer, as anybody has it: its own files, and nothing of ours
@@ -270,7 +281,7 @@ def test_its_default_serializer_cannot_read_the_log(entries: int, line: str, tmp
     """Entries are separated by a byte that the serializer takes for more data: it dies of its fifth entry, and when it starts."""
     program = tmp_path / "writes.py"
     program.write_text(WRITES.format(path=str(tmp_path / "logs"), entries=entries))
-    environment = {**os.environ, "PYTHONPATH": str(RELEASE.folder())}
+    environment = {**os.environ, "PYTHONPATH": str(RELEASE.locate_folder())}
     ran = subprocess.run([sys.executable, str(program)], env=environment, capture_output=True, text=True, check=False)
     assert ran.returncode == 1
     assert line in ran.stderr

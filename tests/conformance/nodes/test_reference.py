@@ -8,14 +8,14 @@ import msgspec
 import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.nodes.catalogue import REFERENCE, node_of
-from kubeproof.conformance.nodes.encoding import decoded, encoded, plain
+from kubeproof.conformance.nodes.catalogue import REFERENCE, create_node
+from kubeproof.conformance.nodes.encoding import convert_to_json, decode_message, encode_message
 from kubeproof.conformance.nodes.node import Event, Panic
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
-from kubeproof.conformance.scenarios.scenario import Scenario, checked, load
-from kubeproof.conformance.systems.raft.model.model import model_of
+from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
+from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.impl.raft.types import Message
 
@@ -30,13 +30,13 @@ def as_nodes(name: str, *settings: str) -> Scenario:
 )
 def test_as_nodes_there_are_as_many_states_as_by_the_model(name: str) -> None:
     result = explore_scenario(name, as_nodes(name), Limits())
-    assert (result.verdict, result.details["distinct"]) == (Verdict.HOLDS, checked(name, load(name)).pinned())
+    assert (result.verdict, result.details["distinct"]) == (Verdict.HOLDS, validate_scenario(name, load(name)).get_pinned_count())
 
 
 def test_a_bug_is_found_as_by_the_model() -> None:
     scenario = load("raft-vote-granted-twice")
     nodes = msgspec.structs.replace(scenario, system="raft-nodes", node=REFERENCE, bug=None, distinct=[], refines=[])
-    result = explore_scenario("twice", checked("twice", nodes), Limits())
+    result = explore_scenario("twice", validate_scenario("twice", nodes), Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "votes_once")
 
 
@@ -55,7 +55,7 @@ def test_what_clusters_of_nodes_do_not_have_is_refused(setting: str, name: str) 
 
 
 def sent(setup: Setup) -> set[Message]:
-    exploration = Exploration(model_of(setup), Limits())
+    exploration = Exploration(build_raft_model(setup), Limits())
     exploration.run()
     steps = [step for *_, step in exploration.taken_steps()]
     return {each.body for step in steps for each in step.sends if isinstance(each.body, Message)}
@@ -69,22 +69,22 @@ def test_whatever_is_sent_can_be_read_back() -> None:
     )
     messages = set().union(*map(sent, setups))
     assert {message.type.name for message in messages} >= {"MsgSnap", "MsgApp", "MsgReadIndex", "MsgHeartbeatResp"}
-    assert [decoded(encoded(message)) for message in messages] == list(messages)
+    assert [decode_message(encode_message(message)) for message in messages] == list(messages)
 
 
 def test_what_is_zero_or_empty_is_not_told() -> None:
-    node = node_of(REFERENCE, 2, {})
-    told = plain(node.initial(1))
+    node = create_node(REFERENCE, 2, {})
+    told = convert_to_json(node.initial(1))
     assert told["storage"] == {"snapshot": {"conf_state": {"voters": [1, 2]}}, "entries": [{}]}
     assert json.dumps(told, sort_keys=True).count("false") == 0
 
 
 def test_a_panic_is_one() -> None:
-    node = node_of(REFERENCE, 3, {"crashes": 1, "last_entries_lost_at_restart": True, "elected": True, "proposals": 1})
+    node = create_node(REFERENCE, 3, {"crashes": 1, "last_entries_lost_at_restart": True, "elected": True, "proposals": 1})
     state = node.initial(2)
     answer = node.step(2, state, Event("restart"))
     assert answer is not None
-    heartbeat = encoded(decoded('{"commit":1,"from":1,"term":1,"to":2,"type":"MsgHeartbeat"}'))
+    heartbeat = encode_message(decode_message('{"commit":1,"from":1,"term":1,"to":2,"type":"MsgHeartbeat"}'))
     from kubeproof.conformance.nodes.node import Sent
 
     with pytest.raises(Panic, match="out of range"):

@@ -23,8 +23,8 @@ from kubeproof.conformance.operators.harness.record import (
     Denied,
     Ending,
     Entry,
-    Judge,
     Key,
+    OnlineChecker,
     Record,
     RecordedRequest,
     RecordedWrite,
@@ -70,7 +70,7 @@ class Scripted:
     def __init__(self, script: Script) -> None:
         self.script, self.objects, self.runs = script, dict[Key, Any](), Counter[str]()
 
-    def run(self, test: OperatorTest, judge: Judge) -> Record:
+    def run(self, test: OperatorTest, judge: OnlineChecker) -> Record:
         name = str(Case(test.faults, test.order))
         run = self.script(name, self.runs[name], test) or Run()
         initial = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": run.initial}}
@@ -111,7 +111,7 @@ def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., C
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setattr(campaign, "Processes", lambda _: InProcess())
-    monkeypatch.setattr(campaign, "program_digest", str)
+    monkeypatch.setattr(campaign, "hash_program", str)
 
     def install(script: Script, more_of_plan: str = "") -> Counter[str]:
         Path("plan.yaml").write_text(PLAN + more_of_plan)
@@ -177,13 +177,16 @@ def test_faults_of_one_kind_at_one_watch_are_one_group(other: Fault, count: int)
         failure = ledger.Failure(None, {}, [Finding.of(property_, ["a"], "")])
         return [ledger.Entry(Case((fault,), "forward"), 0, ledger.Status.CONFIRMED, failure=failure)]
 
-    assert len(groups.by_cause([failed(Fault("hold", 1, resource="shops"), "same_state"), failed(other, "no_exit")])) == count
+    assert (
+        len(groups.cluster_by_cause([failed(Fault("hold", 1, resource="shops"), "same_state"), failed(other, "no_exit")]))
+        == count
+    )
 
 
 def test_a_finalizer_is_what_an_update_removes() -> None:
     old = {"kind": "Shop", "metadata": {"name": "a", "finalizers": ["shop/stock"], "deletionTimestamp": "2026-01-01T00:00:00Z"}}
     write = RecordedWrite(1, OPERATOR, "patch", Key("shops", "default", "a"), old, None)
-    [event] = groups.timeline(Record(OperatorTest(), Ending("completed", 1), writes=(write,)))
+    [event] = groups.merge_timeline(Record(OperatorTest(), Ending("completed", 1), writes=(write,)))
     assert event.text == "the operator removes the finalizer shop/stock from Shop a, which is then deleted"
 
 
@@ -436,4 +439,4 @@ def test_a_lost_lease_is_recognised_before_a_stack_trace(reason: Any, replica: i
 @pytest.mark.parametrize(("silence_s", "processor_s", "expected"), [(0, 0, 6), (0, 0.3, 6), (3, 1.5, 10), (3, 6, 7), (60, 1, 12)])
 def test_more_tests_run_at_a_time_if_they_wait_for_timers(silence_s: float, processor_s: float, expected: int) -> None:
     sample = Record(OperatorTest(), Ending("completed", 1), total_silence_s=silence_s, processor_s=processor_s)
-    assert campaign.tests_per_processor([sample] * 2) == expected
+    assert campaign.estimate_tests_per_processor([sample] * 2) == expected

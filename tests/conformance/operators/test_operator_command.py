@@ -16,7 +16,7 @@ import kubeproof
 from kubeproof.conformance.operators import tester
 from kubeproof.conformance.operators.harness.inputs import OperatorTest, Step
 from kubeproof.conformance.operators.reference import Reference
-from kubeproof.conformance.run.unfinished import program_digest
+from kubeproof.conformance.run.unfinished import hash_program
 from kubeproof.conformance.workers import cluster
 from kubeproof.conformance.workers.processes import Processes
 from tests.timing import wait_until
@@ -80,7 +80,7 @@ def test_a_typo_in_a_patch_is_named() -> None:
 @pytest.mark.long
 def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tmp_path: Path) -> None:
     work = pickle.loads(pickle.dumps(tester.Tester(widgets.operator(nodes=1), (), frozenset(), has_pairs=False)))
-    actor = cluster._Serving(work, cluster.Place(str(tmp_path), str(tmp_path), program_digest(cluster.SOURCES)))
+    actor = cluster._TaskActor(work, cluster.WorkerEnvironment(str(tmp_path), str(tmp_path), hash_program(cluster.SOURCES)))
     task = tester.Task(OperatorTest(patience_s=0.1), Reference(""), last=0)
-    results = [*Processes(1).over(actor.do, [task, task], lambda: None)]
+    results = [*Processes(1).map_unordered(actor.do, [task, task], lambda: None)]
     assert [(outcome.record.ending.step, files) for outcome, files in results] == [(0, {})] * 2

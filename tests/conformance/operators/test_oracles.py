@@ -13,7 +13,7 @@ from uuid import UUID
 
 import pytest
 
-from kubeproof.conformance.operators.groups import describe_write, diff
+from kubeproof.conformance.operators.groups import describe_write, format_diff
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.oracles import Finding, Oracles
@@ -82,7 +82,7 @@ def recorded(story: Story, seed: int, *faults: Fault) -> Record:
 
 def oracles_of(story: Story, verbs: Iterable[Any] = ("create",)) -> Oracles:
     steps = [Step(verb, {"kind": "Shop", "metadata": {"name": "a"}, "spec": {"until": DEADLINE}}) for verb in verbs]
-    return Oracles(steps, Reference.learnt(json.dumps(steps), [recorded(story, seed) for seed in range(6)], 5))
+    return Oracles(steps, Reference.learn(json.dumps(steps), [recorded(story, seed) for seed in range(6)], 5))
 
 
 def findings(story: Story) -> list[Finding]:
@@ -230,7 +230,7 @@ def test_an_order_that_varies_without_a_fault_is_masked() -> None:
         it.put("Pod", "a", spec={"env": [{"name": each} for each in it.random.sample("abc", 3)]})
 
     assert findings(story) == []
-    assert oracles_of(story).reference.masks() == ["pod a: spec.env[order]"]
+    assert oracles_of(story).reference.describe_masks() == ["pod a: spec.env[order]"]
 
 
 def test_an_order_is_no_part_of_the_id_of_another_effect() -> None:
@@ -259,13 +259,13 @@ def test_collisions_are_the_matter_of_built_in_controllers(kind: str, version: s
 @pytest.mark.parametrize(("form", "is_time"), [("%Y%m%d%H%M%S", True), ("%Y%m%d-%H%M", True), ("20200101%H%M%S", False)])
 def test_a_time_of_today_in_a_name(form: str, is_time: bool) -> None:
     name = f"backup-{time.strftime(form)}"
-    found = Normaliser(RandomNames()).short_name({"kind": "Job", "metadata": {"name": name}})
+    found = Normaliser(RandomNames()).normalise_short_name({"kind": "Job", "metadata": {"name": name}})
     assert found == ("backup-<time>" if is_time else name)
 
 
 def test_what_varies_by_itself_is_masked_and_named() -> None:
     assert findings(everything_that_varies) == []
-    assert oracles_of(everything_that_varies).reference.masks() == [
+    assert oracles_of(everything_that_varies).reference.describe_masks() == [
         "names of the kind Job that match job-*",
         "ConfigMap a: data.conf",
         "Job job-*: random keys of metadata.labels",
@@ -373,7 +373,7 @@ def test_a_missing_object_is_never_masked() -> None:
             it.put("ConfigMap", "a")
 
     runs = [recorded(story, 0), recorded(story, 1), recorded(lambda it, _: story(it, True), 2)]
-    oracles = Oracles([], Reference.learnt("", runs, 5))
+    oracles = Oracles([], Reference.learn("", runs, 5))
     assert [each.effect for each in oracles.check(runs[2], {})[0]] == ["after step 1, ConfigMap a is missing"]
 
 
@@ -470,7 +470,7 @@ def test_only_the_remainder_of_an_unobserved_step_may_be_missing(verbs: tuple[st
 def test_a_denied_request_belongs_to_the_simplest_test_that_has_it() -> None:
     usual, recovering = Denied("list", "apps", "deployments", ""), Denied("update", "apps", "deployments/scale", "default")
     run = History(0).record()._replace(denied=(usual, Denied("create", "", "events", "default")))
-    oracles = Oracles([], Reference.learnt("", [run], 5))
+    oracles = Oracles([], Reference.learn("", [run], 5))
     assert [each.effect for each in oracles.check(run, {})[0]] == ["RBAC denies the operator to list deployments.apps"]
     test = History(1).record(DOWN)._replace(denied=(usual, recovering))
     assert [each.effect for each in oracles.check(test, {})[0]] == ["RBAC denies the operator to update deployments.apps/scale"]
@@ -500,7 +500,7 @@ def test_the_zone_that_a_pod_gets_from_its_node_is_not_compared() -> None:
     def fields(kind: str, label: str, selected: str) -> object:
         zone = "topology.kubernetes.io/zone"
         value = History(1).put(kind, "a", {"labels": {zone: label}}, spec={"nodeSelector": {zone: selected}})
-        return Normaliser(RandomNames()).fields(value)
+        return Normaliser(RandomNames()).flatten(value)
 
     assert fields("Pod", "a", "a") == fields("Pod", "b", "a") != fields("Pod", "a", "b")
     assert fields("Service", "a", "a") != fields("Service", "b", "a")
@@ -513,9 +513,9 @@ def test_a_wrong_status_is_a_finding_of_its_own_behind_a_missing_object() -> Non
             it.put("ConfigMap", "a")
 
     [missing] = findings(story)
-    [status] = oracles_of(story).behind(missing)
+    [status] = oracles_of(story).find_hidden_status(missing)
     assert status.effect == "after step 1, status.phase of Shop a is Failed, not Ready"
-    assert not oracles_of(story).behind(status)
+    assert not oracles_of(story).find_hidden_status(status)
 
 
 def test_confidential_values_are_compared_but_hidden() -> None:
@@ -527,7 +527,7 @@ def test_confidential_values_are_compared_but_hidden() -> None:
 
     [finding] = findings(story)
     record = recorded(story, 0)
-    text = "\n".join([finding.effect, *diff(finding.differences), describe_write(record.writes[-1], record).text])
+    text = "\n".join([finding.effect, *format_diff(finding.differences), describe_write(record.writes[-1], record).text])
     assert "CANARY" not in text
     assert "+   spec.containers[a].env[PASSWORD].value: <hidden, different>" in text
     assert "last-applied-configuration: <hidden 1> -> <hidden 2>" in text

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.operators.scaffold import SETUP, first_plan
+from kubeproof.conformance.operators.scaffold import SETUP, generate_first_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.project import read_project
 
@@ -201,9 +201,9 @@ def kubebuilder_project(folder: Path) -> None:
 
 
 def test_the_first_plan_of_a_kubebuilder_project(tmp_path: Path) -> None:
-    assert first_plan(tmp_path) is None
+    assert generate_first_plan(tmp_path) is None
     kubebuilder_project(tmp_path)
-    first = first_plan(tmp_path)
+    first = generate_first_plan(tmp_path)
     assert first
     written(tmp_path, first.setup, SETUP)
     plan = read_plan(written(tmp_path, first.text))

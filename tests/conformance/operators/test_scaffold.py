@@ -7,7 +7,7 @@ import pytest
 
 from kubeproof.conformance.operators.changes import find_patch, postpone_schedules
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.operators.scaffold import PLAN, SETUP, first_plan
+from kubeproof.conformance.operators.scaffold import PLAN, SETUP, generate_first_plan
 
 NUMBER, TEXT = {"type": "integer", "format": "int32"}, {"type": "string"}
 FIXED = {"x-kubernetes-validations": [{"rule": "self == oldSelf"}]}
@@ -52,7 +52,7 @@ def write_project(folder, *further):
 @pytest.mark.skipif(not (shutil.which("kustomize") or shutil.which("kubectl")), reason="needs kustomize or kubectl")
 def test_the_plan_has_what_config_default_renders(tmp_path):
     write_project(tmp_path)
-    first = first_plan(tmp_path)
+    first = generate_first_plan(tmp_path)
     (tmp_path / PLAN).write_text(first.text)
     (tmp_path / SETUP).write_text(first.setup)
     plan = read_plan(str(tmp_path / PLAN))
@@ -66,7 +66,7 @@ def test_the_plan_has_what_config_default_renders(tmp_path):
 def test_a_remote_base_is_not_fetched(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", "")
     write_project(tmp_path, "https://example.invalid/base")
-    first = first_plan(tmp_path)
+    first = generate_first_plan(tmp_path)
     assert "kubeproof downloads nothing" in first.notes[0]
     assert "ValidatingWebhookConfiguration" in first.setup
 

@@ -10,7 +10,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.proofs import custom
-from kubeproof.conformance.proofs.work import How
+from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic import reachable
 from tests import commands
@@ -121,7 +121,7 @@ def prove(tmp_path, monkeypatch):
     def prove(text):
         path = tmp_path / "mine.py"
         path.write_text(text)
-        results = custom.prove_file(str(path), None, How(), Limits())
+        results = custom.prove_file(str(path), None, ProofOptions(), Limits())
         return {result.subject.removeprefix(str(path)).strip(): result for result in results}
 
     return prove

@@ -15,15 +15,15 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.cli.prove import mutant_lines, proof_lines
+from kubeproof.conformance.cli.prove import format_mutant, format_proof
 from kubeproof.conformance.proofs import second_opinion, work
-from kubeproof.conformance.proofs.describe import described
-from kubeproof.conformance.proofs.mutants import judge_mutants
+from kubeproof.conformance.proofs.describe import describe_specification
+from kubeproof.conformance.proofs.mutants import check_shipped_mutants
 from kubeproof.conformance.proofs.prove import load_hints, prove
-from kubeproof.conformance.proofs.work import EVERY_ACTION, How
+from kubeproof.conformance.proofs.work import EVERY_ACTION, ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
 from kubeproof.models.logic import FALSE, Specification, hints
 from kubeproof.models.logic.obligations import obligation
@@ -41,9 +41,9 @@ PROMISED = ["one_holder", "no_robbery", "holders_are_equal"]
 def lock(monkeypatch: pytest.MonkeyPatch) -> Specification:
     """A small specification instead of those that ship."""
     spec = build()
-    monkeypatch.setattr(work, "specification", lambda _: spec)
-    monkeypatch.setattr("kubeproof.conformance.proofs.prove.specification", lambda _: spec)
-    monkeypatch.setattr("kubeproof.conformance.proofs.mutants.specification", lambda _: spec)
+    monkeypatch.setattr(work, "load_specification", lambda _: spec)
+    monkeypatch.setattr("kubeproof.conformance.proofs.prove.load_specification", lambda _: spec)
+    monkeypatch.setattr("kubeproof.conformance.proofs.mutants.load_specification", lambda _: spec)
     return spec
 
 
@@ -54,7 +54,7 @@ def run(*arguments: object) -> subprocess.CompletedProcess[str]:
 
 
 def test_one_result_for_each_promise_and_control(lock: Specification) -> None:
-    results = list(prove(["lock"], None, How(), Limits()))
+    results = list(prove(["lock"], None, ProofOptions(), Limits()))
     assert [each.subject for each in results] == [f"lock {name}" for name in (*PROMISED, EVERY_ACTION, "handover")]
     for each in results:
         assert each.verdict is Verdict.HOLDS
@@ -66,24 +66,24 @@ def test_one_result_for_each_promise_and_control(lock: Specification) -> None:
 
 
 def test_a_property_by_itself(lock: Specification) -> None:
-    [result] = prove(["lock"], "free_if_not_held", How(), Limits())
+    [result] = prove(["lock"], "free_if_not_held", ProofOptions(), Limits())
     assert (result.subject, result.verdict, lock.name) == ("lock free_if_not_held", Verdict.HOLDS, "lock")
-    [result] = prove(["lock"], "nothing", How(), Limits())
+    [result] = prove(["lock"], "nothing", ProofOptions(), Limits())
     assert (result.verdict, result.message) == (Verdict.INVALID, "lock: no such property")
 
 
 def test_a_wrong_specification_is_violated_with_a_picture(lock: Specification) -> None:
     lock.actions["take"] = lock.actions["take"].without_guard("is_free")
-    first, *_ = prove(["lock"], None, How(), Limits())
+    first, *_ = prove(["lock"], None, ProofOptions(), Limits())
     assert (first.verdict, first.property) == (Verdict.VIOLATED, "one_holder")
-    lines = proof_lines(first, explain=False)
+    lines = format_proof(first, explain=False)
     assert lines[1].strip() == "not proven: take: one_holder"
     assert lines[2].strip() == "before:"
 
 
 def test_an_empty_specification_is_violated(lock: Specification) -> None:
     lock.actions["give_back"].require(FALSE, "never")
-    results = {each.subject: each for each in prove(["lock"], None, How(), Limits())}
+    results = {each.subject: each for each in prove(["lock"], None, ProofOptions(), Limits())}
     assert results[f"lock {EVERY_ACTION}"].message == "cannot happen where all invariants hold: give_back"
     assert results["lock handover"].verdict is Verdict.VIOLATED
     assert results["lock one_holder"].verdict is Verdict.HOLDS  # which is why this is checked
@@ -91,10 +91,10 @@ def test_an_empty_specification_is_violated(lock: Specification) -> None:
 
 @pytest.mark.usefixtures("lock")
 def test_a_limit_is_no_proof() -> None:
-    results = list(prove(["lock"], None, How(), Limits(time_limit_s=0)))
+    results = list(prove(["lock"], None, ProofOptions(), Limits(time_limit_s=0)))
     assert {each.verdict for each in results} == {Verdict.UNKNOWN}
     assert {each.message for each in results} == {"time limit of 0 s reached"}
-    mutants = list(judge_mutants(["lock"], How(), Limits(time_limit_s=0)))
+    mutants = list(check_shipped_mutants(["lock"], ProofOptions(), Limits(time_limit_s=0)))
     assert {each.verdict for each in mutants} == {Verdict.UNKNOWN}
     assert not any(result.verdict == result.details["expected"] for result in mutants)
 
@@ -111,7 +111,10 @@ def test_a_killed_worker_is_unknown_with_the_cause(killed: str, lock: Specificat
 
     monkeypatch.setattr(Prover, "__call__", lambda self, task: die_or(prove_it, task.obligation, self, task))
     monkeypatch.setattr(work, "_check", lambda spec, control: die_or(check_it, control.name, spec, control))
-    results = {each.subject: each for each in prove([lock.name], None, How(processes(2)), Limits(time_limit_s=TIMEOUT_S))}
+    results = {
+        each.subject: each
+        for each in prove([lock.name], None, ProofOptions(make_local_executor(2)), Limits(time_limit_s=TIMEOUT_S))
+    }
     unknown = {subject: each.message for subject, each in results.items() if each.verdict is not Verdict.HOLDS}
     assert len(results) == 5
     assert "lock handover" in unknown if killed == "handover" else "lock one_holder" in unknown
@@ -120,7 +123,7 @@ def test_a_killed_worker_is_unknown_with_the_cause(killed: str, lock: Specificat
 
 
 def test_mutants(lock: Specification) -> None:
-    results = list(judge_mutants(["lock"], How(), Limits()))
+    results = list(check_shipped_mutants(["lock"], ProofOptions(), Limits()))
     assert {each.details["mutant"]: each.details["expected"] for each in results} == {
         "no_check": "violated",
         "no_check_run": "violated",
@@ -131,10 +134,10 @@ def test_mutants(lock: Specification) -> None:
     assert all(result.verdict == result.details["expected"] for result in results)
     assert {each.kind for each in results} == {"mutant"}
     del lock.redundant["take.new_turn"]
-    results = list(judge_mutants(["lock"], How(), Limits()))
+    results = list(check_shipped_mutants(["lock"], ProofOptions(), Limits()))
     [wrong] = [each for each in results if each.verdict != each.details["expected"]]
     assert wrong.message == "expected violated: list a guard that no property needs as redundant"
-    assert "NOT AS EXPECTED" in mutant_lines(wrong, explain=False)[0]
+    assert "NOT AS EXPECTED" in format_mutant(wrong, explain=False)[0]
 
 
 @pytest.mark.usefixtures("lock")
@@ -142,12 +145,12 @@ def test_hints_are_updated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     load, save = hints.load, hints.save
     monkeypatch.setattr(hints, "load", lambda name: load(name, tmp_path))
     monkeypatch.setattr(hints, "save", lambda name, known: save(name, known, tmp_path))
-    list(prove(["lock"], None, How(update_hints=True), Limits()))
-    list(judge_mutants(["lock"], How(update_hints=True), Limits()))
+    list(prove(["lock"], None, ProofOptions(update_hints=True), Limits()))
+    list(check_shipped_mutants(["lock"], ProofOptions(update_hints=True), Limits()))
     known = load_hints(["lock"])["lock"]
     assert known.proofs.keys() >= {"take: one_holder", "follows: holders_are_equal"}
     assert known.breaks.keys() == {"take.is_free", "give_back.holds"}
-    assert all(each.verdict is Verdict.HOLDS for each in prove(["lock"], None, How(hints={"lock": known}), Limits()))
+    assert all(each.verdict is Verdict.HOLDS for each in prove(["lock"], None, ProofOptions(hints={"lock": known}), Limits()))
 
 
 # ---- a second opinion
@@ -155,14 +158,14 @@ def test_hints_are_updated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
 
 @pytest.mark.skipif(find_spec("cvc5") is None, reason=second_opinion.HOW_TO_GET_IT)
 def test_second_opinion(lock: Specification) -> None:
-    results = list(prove(["lock"], None, How(opinion=second_opinion.satisfiable), Limits()))
+    results = list(prove(["lock"], None, ProofOptions(opinion=second_opinion.check_satisfiability), Limits()))
     assert [each.details.get("confirmed") for each in results] == [6, 8, 7, None, None]
-    assert "6 confirmed" in proof_lines(results[0], explain=False)[0]
+    assert "6 confirmed" in format_proof(results[0], explain=False)[0]
     each = obligation(lock, "take: one_holder")
-    assert second_opinion.satisfiable(smtlib(each), 10) is False
-    assert second_opinion.satisfiable(smtlib(each, only=[]), 10) is not False
+    assert second_opinion.check_satisfiability(smtlib(each), 10) is False
+    assert second_opinion.check_satisfiability(smtlib(each, only=[]), 10) is not False
     with pytest.raises(RuntimeError, match="not declared"):
-        second_opinion.satisfiable("(set-logic ALL)(assert nothing)", 10)
+        second_opinion.check_satisfiability("(set-logic ALL)(assert nothing)", 10)
 
 
 def always(answer: bool | None) -> Opinion:
@@ -172,14 +175,14 @@ def always(answer: bool | None) -> Opinion:
 @pytest.mark.usefixtures("lock")
 def test_a_second_solver_that_disagrees_is_heard() -> None:
     for answer, verdict in ((True, Verdict.VIOLATED), (None, Verdict.UNKNOWN)):
-        results = prove(["lock"], "one_holder", How(opinion=always(answer)), Limits())
+        results = prove(["lock"], "one_holder", ProofOptions(opinion=always(answer)), Limits())
         assert [each.verdict for each in results] == [verdict]
 
 
 def test_without_cvc5_one_line_says_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(second_opinion, "find_spec", lambda _: None)
     with pytest.raises(InvalidInput, match="needs cvc5: pip install cvc5"):
-        second_opinion.solver_name()
+        second_opinion.require_cvc5()
 
 
 # ---- the command line
@@ -214,7 +217,7 @@ def test_wrong_calls() -> None:
 @pytest.mark.parametrize("name", catalogue.NAMES)
 def test_described(name: str) -> None:
     spec = catalogue.load(name)
-    page = "\n".join(described(spec))
+    page = "\n".join(describe_specification(spec))
     for each in (*spec.actions, *spec.properties, *(symbol.name for symbol in spec.symbols)):
         assert each in page
     assert run("spec", name).stdout.strip() == page

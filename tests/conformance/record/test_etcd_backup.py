@@ -17,10 +17,10 @@ import msgspec
 import pytest
 
 from kubeproof.conformance.record.etcd.client import JSON, Client
-from kubeproof.conformance.record.etcd.server import Member, environment, find, running
+from kubeproof.conformance.record.etcd.server import Member, find, make_etcd_environment, run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import Traffic
 from kubeproof.conformance.systems.store.answers.checker import Replay
-from kubeproof.conformance.systems.store.answers.reading import version_of
+from kubeproof.conformance.systems.store.answers.reading import parse_release_line
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 from kubeproof.impl.etcd import backup
 from kubeproof.impl.store import Backend, Server
@@ -57,7 +57,7 @@ class Both:
 
     def ask(self, *requests: tuple[str, JSON]) -> None:
         """Ask both: the answers are the same."""
-        with self.member.client() as client:
+        with self.member.connect() as client:
             for op, req in requests:
                 line = client.ask(op, req)
                 difference = self.replay.compare(msgspec.convert(line, Exchange), longest_s=600)
@@ -67,7 +67,7 @@ class Both:
     def ask_anything(self, count: int) -> None:
         """As many requests as that. Which lease expires first is not the same after a restart."""
         for _ in range(count):
-            request = self.traffic.next()
+            request = self.traffic.generate_request()
             if request[0] != "LeaseLeases":
                 self.ask(request)
 
@@ -104,7 +104,7 @@ class Both:
             hub.request(0, WatchCreateRequest(b"\x00", b"\x00", start))
             ours = hub.settle()[0][1:]
             hub.close_stream(0)
-            with self.member.client() as client:
+            with self.member.connect() as client:
                 seen = list(watched(client, start))
             assert seen == [(each.compact_revision, [event.kv.mod_revision for event in each.events]) for each in ours], start
 
@@ -125,7 +125,7 @@ def watched(client: Client, start_revision: int) -> Iterator[tuple[int, list[int
 def tool(binary: str, *arguments: str) -> None:
     """Run a tool of etcd. CalledProcessError if it fails."""
     subprocess.run(
-        [binary, *arguments], env=environment() | {"ETCDCTL_API": "3"}, check=True, capture_output=True, timeout=LIMIT_S
+        [binary, *arguments], env=make_etcd_environment() | {"ETCDCTL_API": "3"}, check=True, capture_output=True, timeout=LIMIT_S
     )
 
 
@@ -133,8 +133,8 @@ def tool(binary: str, *arguments: str) -> None:
 def both(seed: int = 0) -> Iterator[Both]:
     """A new etcd with the reference beside it."""
     assert BINARY is not None
-    with running(BINARY, more=IMPATIENT) as cluster:
-        version = version_of(cluster.version)
+    with run_etcd_cluster(BINARY, more=IMPATIENT) as cluster:
+        version = parse_release_line(cluster.version)
         assert version is not None
         yield Both(cluster.members[0], Replay(version), Traffic(seed, 0))
 
@@ -158,8 +158,8 @@ def test_without_a_bump_revisions_go_on_from_the_backup() -> None:
         saved = pair.save()
         pair.ask(*LOST)
         restored = pair.restore(saved, bump=0)
-        with pair.member.client() as client:
-            status = client.status()
+        with pair.member.connect() as client:
+            status = client.fetch_status()
         assert (status.cluster % 2**64, status.member % 2**64) == (restored.cluster_id, restored.member_id)
         pair.ask(read(3), read(4), put("other 4"), read(4))
         pair.watch(2, 4, 5, 7)
@@ -180,7 +180,7 @@ def test_who_knows_the_last_lost_revision_is_told_if_the_bump_is_larger_by_two_t
         last_lost, bumped = 6, 3 + bump
         pair.ask(*map(read, range(2, bumped + 2)), put("new"), read(bumped + 1))
         pair.watch(*range(2, bumped + 3))
-        with pair.member.client() as client:
+        with pair.member.connect() as client:
             assert next(watched(client, last_lost + 1)) == ((bumped, []) if is_told else (0, [bumped + 1]))
 
 

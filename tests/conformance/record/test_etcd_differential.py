@@ -16,12 +16,12 @@ from typing import Any, NamedTuple
 import pytest
 
 from kubeproof.conformance.record.etcd.differential import Differential, Differs
-from kubeproof.conformance.record.etcd.server import running
-from kubeproof.conformance.record.etcd.server import version_of as binary_version
+from kubeproof.conformance.record.etcd.server import read_etcd_version as binary_version
+from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic
 from kubeproof.conformance.record.etcd.watches import CREATE, EVERYTHING, OddWatches
 from kubeproof.conformance.systems.store.answers.checker import Replay
-from kubeproof.conformance.systems.store.answers.reading import version_of
+from kubeproof.conformance.systems.store.answers.reading import parse_release_line
 from kubeproof.impl.store import Version, WatchHub
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import WatchResponse
@@ -59,7 +59,7 @@ def compare_one(seed: int, operations: int) -> Compared:
         events = 0
         for number in range(operations):
             try:
-                traffic.learn(pair.take(*(watches.next() or traffic.next())))
+                traffic.learn(pair.take(*(watches.generate_request() or traffic.generate_request())))
             except Differs as differs:
                 raise Differs(f"etcd {version}, seed {seed}: {differs}") from differs
             for response in pair.arrived:
@@ -76,13 +76,13 @@ def compare_one(seed: int, operations: int) -> Compared:
 def new_pair() -> Iterator[tuple[Differential, Version]]:
     """A new etcd and a new reference of its version."""
     assert BINARY is not None
-    version = version_of(binary_version(BINARY))
+    version = parse_release_line(binary_version(BINARY))
     assert version is not None
     experimental = "" if version >= Version.V3_7 else "experimental-"
     options = f"--max-request-bytes={MAX_REQUEST_BYTES}", f"--{experimental}watch-progress-notify-interval=1s"
     with (
-        running(BINARY, more=options) as cluster,
-        cluster.members[0].client() as client,
+        run_etcd_cluster(BINARY, more=options) as cluster,
+        cluster.members[0].connect() as client,
         client.watch() as stream,
     ):
         yield Differential(cluster.members[0], client, stream, Replay(version, MAX_REQUEST_BYTES)), version

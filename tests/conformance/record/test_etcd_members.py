@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.record.etcd.client import Client, Failed
-from kubeproof.conformance.record.etcd.server import running, version_of
+from kubeproof.conformance.record.etcd.server import read_etcd_version, run_etcd_cluster
 from kubeproof.impl.etcd.bugs import NO_BUGS, Bugs
 from kubeproof.impl.etcd.member import Member, MemberOptions
 from kubeproof.impl.etcd.requests import (
@@ -135,9 +135,9 @@ def alone(bugs: Bugs = NO_BUGS) -> Member:
 @needs_etcd
 def test_who_is_refused_is_so_for_the_same_reason() -> None:
     assert BINARY is not None
-    never_mended = version_of(BINARY).startswith("3.4.")
+    never_mended = read_etcd_version(BINARY).startswith("3.4.")
     ours, own = alone(Bugs(updated_learner_forgotten=never_mended)), Names(1, "http://m1:2380")
-    with running(BINARY, 1, IMPATIENT) as cluster, cluster.members[0].client() as client:
+    with run_etcd_cluster(BINARY, 1, IMPATIENT) as cluster, cluster.members[0].connect() as client:
         [first] = client.call(MemberListRequest()).members
         names = Names(first.id, first.peer_urls[0])
         for case in CASES:

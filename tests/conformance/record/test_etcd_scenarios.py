@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS, put_without_previous
-from kubeproof.conformance.record.etcd.server import running, version_of
+from kubeproof.conformance.record.etcd.server import read_etcd_version, run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
@@ -28,7 +28,7 @@ def test_a_finding_shows_where_it_is_said_to(name: str, tmp_path: Path) -> None:
     recorded = tmp_path / "recorded.ndjson"
     with recorded.open("wb") as file:
         shows = SCENARIOS[name].record(name, BINARY, file)
-    version = version_of(BINARY)
+    version = read_etcd_version(BINARY)
     assert shows == any(version.startswith(f"{line}.") for line in SCENARIOS[name].seen_in), version
     if recorded.read_bytes().startswith(b'{"case"'):
         result = check_file(str(recorded), None, Limits())
@@ -40,10 +40,10 @@ def test_a_finding_shows_where_it_is_said_to(name: str, tmp_path: Path) -> None:
 def test_one_transaction_takes_a_cluster_away() -> None:
     """Who has not yet heard that the entry is committed lives on, alone."""
     assert BINARY is not None
-    with running(BINARY, 3, IMPATIENT) as cluster, cluster.members[0].client() as client:
+    with run_etcd_cluster(BINARY, 3, IMPATIENT) as cluster, cluster.members[0].connect() as client:
         for step in put_without_previous:
             client.ask(*step)
-        wait_until(lambda: sum(member.runs for member in cluster.members) <= 1)
+        wait_until(lambda: sum(member.is_running for member in cluster.members) <= 1)
 
 
 @pytest.mark.parametrize("name", SCENARIOS)

@@ -12,7 +12,15 @@ from threading import Thread
 import pytest
 
 from kubeproof.conformance.record.etcd.client import Client, Failed
-from kubeproof.conformance.record.etcd.server import Cluster, EtcdFailed, Member, environment, free_ports, running, version_of
+from kubeproof.conformance.record.etcd.server import (
+    Cluster,
+    EtcdFailed,
+    Member,
+    find_free_ports,
+    make_etcd_environment,
+    read_etcd_version,
+    run_etcd_cluster,
+)
 from kubeproof.impl.store.requests import RangeRequest
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 
@@ -26,12 +34,12 @@ GET: tuple[str, dict[str, object]] = "Range", {"key": "a"}
 @contextmanager
 def etcd() -> Iterator[Cluster]:
     assert BINARY is not None
-    with running(BINARY, more=IMPATIENT) as cluster:
+    with run_etcd_cluster(BINARY, more=IMPATIENT) as cluster:
         yield cluster
 
 
 def answered(member: Member, op: str, req: dict[str, object]) -> dict[str, object]:
-    with member.client() as client:
+    with member.connect() as client:
         line = client.ask(op, req)
     return dict(line["resp"])
 
@@ -47,7 +55,7 @@ def test_what_was_acknowledged_is_there_after_a_kill_and_after_a_stop() -> None:
         assert answered(member, *PUT)["header"] == {"revision": 2}
         for end in (member.kill, member.stop):
             end()
-            assert not member.runs
+            assert not member.is_running
             member.start()
             member.wait_until_healthy()
             assert answered(member, *GET)["count"] == 1
@@ -60,7 +68,7 @@ def test_a_paused_member_answers_when_it_is_resumed(monkeypatch: pytest.MonkeyPa
     with etcd() as cluster:
         [member] = cluster.members
         member.pause()
-        with member.client(0.2) as client, pytest.raises(Failed):
+        with member.connect(0.2) as client, pytest.raises(Failed):
             client.call(RangeRequest(b"a"))
         member.resume()
         assert answered(member, *PUT)["header"] == {"revision": 2}
@@ -71,7 +79,7 @@ def test_a_paused_member_answers_when_it_is_resumed(monkeypatch: pytest.MonkeyPa
 def test_the_callers_options_are_not_passed_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """With a configuration file a server ignores its command line."""
     data, config = tmp_path / "data", tmp_path / "etcd.yaml"
-    urls = [f"http://127.0.0.1:{port}" for port in free_ports(2)]
+    urls = [f"http://127.0.0.1:{port}" for port in find_free_ports(2)]
     names = "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls"
     config.write_text(f"data-dir: {data}\ninitial-cluster: default={urls[1]}\n")
     with config.open("a") as file:
@@ -87,7 +95,7 @@ def test_one_variable_is_passed_on(monkeypatch: pytest.MonkeyPatch) -> None:
     options = "ETCD_CONFIG_FILE", "ETCD_DATA_DIR", "ETCDCTL_ENDPOINTS", "ETCDUTL_DATA_DIR"
     for name in (*options, "ETCD_UNSUPPORTED_ARCH", "OTHER"):
         monkeypatch.setenv(name, "x")
-    assert environment().keys() == os.environ.keys() - set(options)
+    assert make_etcd_environment().keys() == os.environ.keys() - set(options)
 
 
 @pytest.mark.long
@@ -97,7 +105,7 @@ def test_nothing_is_left(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     with pytest.raises(ZeroDivisionError), etcd() as cluster:
         fail_while_it_is_paused(cluster, tmp_path)
     [member] = cluster.members
-    assert not member.runs
+    assert not member.is_running
     assert not list(tmp_path.iterdir())
     with pytest.raises(EtcdFailed):
         member.kill()
@@ -115,13 +123,13 @@ def test_what_does_not_start_is_told_with_its_last_words(tmp_path: Path) -> None
     fake = tmp_path / "etcd"
     fake.write_text('#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: 3.6.0" && exit 0\necho "no more disk"\nexit 1\n')
     fake.chmod(0o755)
-    with pytest.raises(EtcdFailed, match="no more disk"), running(str(fake)):
+    with pytest.raises(EtcdFailed, match="no more disk"), run_etcd_cluster(str(fake)):
         pass
     fake.write_text("#!/bin/sh\necho hello\n")
     with pytest.raises(EtcdFailed, match="expected the version of etcd, got 'hello'"):
-        version_of(str(fake))
+        read_etcd_version(str(fake))
     with pytest.raises(EtcdFailed, match="does not run"):
-        version_of(str(tmp_path / "nothing"))
+        read_etcd_version(str(tmp_path / "nothing"))
 
 
 # ---- the client
@@ -130,17 +138,17 @@ def test_what_does_not_start_is_told_with_its_last_words(tmp_path: Path) -> None
 @pytest.mark.long
 @needs_etcd
 def test_a_refusal_has_code_and_message() -> None:
-    with etcd() as cluster, cluster.members[0].client() as client:
+    with etcd() as cluster, cluster.members[0].connect() as client:
         with pytest.raises(Failed, match="etcdserver: key is not provided") as refused:
             client.call(RangeRequest())
         assert refused.value.code == 3
-        assert client.status().version == cluster.version
+        assert client.fetch_status().version == cluster.version
 
 
 @pytest.mark.long
 @needs_etcd
 def test_a_stream_takes_requests_while_it_answers() -> None:
-    with etcd() as cluster, cluster.members[0].client() as client, client.watch() as stream:
+    with etcd() as cluster, cluster.members[0].connect() as client, client.watch() as stream:
         stream.send({"create_request": {"key": "a"}})
         assert (stream.receive(5) or {})["created"]
         assert stream.receive(0.05) is None
@@ -156,7 +164,7 @@ def test_a_stream_takes_requests_while_it_answers() -> None:
 
 
 def test_nobody_listens() -> None:
-    with Client(f"127.0.0.1:{free_ports(1)[0]}") as client:
+    with Client(f"127.0.0.1:{find_free_ports(1)[0]}") as client:
         with pytest.raises(Failed):
             client.call(RangeRequest())
         with pytest.raises(Failed), client.watch() as stream:

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from kubeproof.conformance.record.interruption import ended_by_signals, uninterrupted
+from kubeproof.conformance.record.interruption import defer_signals, interrupt_on_signals
 
 SIGNALS = pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 
@@ -14,7 +14,7 @@ SIGNALS = pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, sign
 @SIGNALS
 def test_a_signal_ends_a_block(number: signal.Signals) -> None:
     before = signal.getsignal(number)
-    with pytest.raises(KeyboardInterrupt), ended_by_signals():
+    with pytest.raises(KeyboardInterrupt), interrupt_on_signals():
         signal.raise_signal(number)
     assert signal.getsignal(number) is before
 
@@ -24,13 +24,13 @@ def test_an_uninterrupted_block_comes_to_its_end(number: signal.Signals) -> None
     done = []
 
     def clean_up() -> None:
-        with uninterrupted():
+        with defer_signals():
             signal.raise_signal(number)
             signal.raise_signal(number)
             done.append("the block")
         done.append("what follows")
 
-    with pytest.raises(KeyboardInterrupt), ended_by_signals():
+    with pytest.raises(KeyboardInterrupt), interrupt_on_signals():
         clean_up()
     assert done == ["the block"]
 
@@ -39,7 +39,7 @@ def test_a_signal_that_the_caller_ignores_stays_ignored() -> None:
     """Whoever starts a recording with nohup closes the terminal."""
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
     try:
-        with ended_by_signals(), uninterrupted():
+        with interrupt_on_signals(), defer_signals():
             signal.raise_signal(signal.SIGHUP)
     finally:
         signal.signal(signal.SIGHUP, before)

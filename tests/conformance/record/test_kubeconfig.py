@@ -73,7 +73,7 @@ def printing(**status: str) -> str:
 )
 def test_credentials(tmp_path: Path, user: dict[str, Any], credentials: str | None) -> None:
     (tmp_path / "token").write_text("f\n")
-    settings = read_kubeconfig(kubeconfig(tmp_path, user, a=SERVER)).settings()
+    settings = read_kubeconfig(kubeconfig(tmp_path, user, a=SERVER)).get_settings()
     assert (dict(settings.headers).get("Authorization"), settings.url) == (credentials, SERVER["server"])
 
 
@@ -100,10 +100,10 @@ def test_a_plugin_runs_again_when_its_token_has_expired(tmp_path: Path, capfd: p
     user = plugin(tmp_path, printing(token="old", expirationTimestamp="2001-01-01T00:00:00Z"))
     access = read_kubeconfig(kubeconfig(tmp_path, user, a=SERVER))
     plugin(tmp_path, printing(token="new"))
-    assert access.settings().headers == [("Authorization", "Bearer new")]
+    assert access.get_settings().headers == [("Authorization", "Bearer new")]
     plugin(tmp_path, "echo log in first >&2; exit 1")
     with pytest.raises(InvalidInput, match="plugin failed with exit code 1"):
-        access.settings(rejected=access.settings())
+        access.get_settings(rejected=access.get_settings())
     assert capfd.readouterr().err == "log in first\n"
 
 
@@ -126,7 +126,7 @@ def test_output_of_a_plugin_that_cannot_be_used(tmp_path, script, problem):
 
 def test_a_plugin_may_print_yaml_and_the_zero_time(tmp_path):
     script = f"echo 'apiVersion: {V1}'; echo 'status: {{token: t, expirationTimestamp: 0001-01-01T00:00:00Z}}'"
-    settings = read_kubeconfig(kubeconfig(tmp_path, plugin(tmp_path, script), a=SERVER)).settings()
+    settings = read_kubeconfig(kubeconfig(tmp_path, plugin(tmp_path, script), a=SERVER)).get_settings()
     assert (settings.headers, settings.expires) == ([("Authorization", "Bearer t")], None)
 
 
@@ -199,7 +199,7 @@ def test_the_first_file_wins_and_paths_are_relative_to_their_file(tmp_path: Path
     assert read_kubeconfig(None).name == "b"
     monkeypatch.setenv("KUBECONFIG", f"{tmp_path}/none:{first}:{second}")
     assert read_kubeconfig(None).name == "a"
-    assert read_kubeconfig(None, "b").settings()[:2] == ("http://127.0.0.1:2", [("Authorization", "Bearer first")])
+    assert read_kubeconfig(None, "b").get_settings()[:2] == ("http://127.0.0.1:2", [("Authorization", "Bearer first")])
     with pytest.raises(InvalidInput, match="--context"):
         read_kubeconfig(None, "c")
 
@@ -212,7 +212,7 @@ def test_a_pod_uses_its_service_account(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setattr(reader, "SERVICE_ACCOUNT", str(tmp_path))
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "::1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
-    assert read_kubeconfig(None).settings()[:2] == ("https://[::1]:443", [("Authorization", "Bearer t")])
+    assert read_kubeconfig(None).get_settings()[:2] == ("https://[::1]:443", [("Authorization", "Bearer t")])
 
 
 def test_requests_go_through_the_proxy_with_impersonation_and_a_rotated_token(tmp_path: Path) -> None:
@@ -259,7 +259,7 @@ def test_the_environment_names_the_proxy_unless_the_kubeconfig_does(tmp_path, mo
     monkeypatch.setenv("NO_PROXY", "other.test")
     cluster = {"server": "https://api.test"}
     path = kubeconfig(tmp_path, a=cluster, b=cluster | {"proxy-url": "http://127.0.0.1:2"})
-    assert [read_kubeconfig(path, name).settings().proxy for name in "ab"] == ["socks5://127.0.0.1:1", "http://127.0.0.1:2"]
+    assert [read_kubeconfig(path, name).get_settings().proxy for name in "ab"] == ["socks5://127.0.0.1:1", "http://127.0.0.1:2"]
     monkeypatch.setenv("HTTPS_PROXY", "ftp://me:secret@127.0.0.1")
     with pytest.raises(InvalidInput, match=r"HTTPS_PROXY: expected the URL of a proxy, with http, https or socks5$"):
         read_kubeconfig(path)
@@ -268,4 +268,4 @@ def test_the_environment_names_the_proxy_unless_the_kubeconfig_does(tmp_path, mo
 def test_a_date_in_a_kubeconfig_is_text(tmp_path):
     path = Path(kubeconfig(tmp_path, {"token": "2024-01-01"}, a=SERVER))
     path.write_text(path.read_text().replace('"2024-01-01"', "2024-01-01"))
-    assert read_kubeconfig(str(path)).settings().headers == [("Authorization", "Bearer 2024-01-01")]
+    assert read_kubeconfig(str(path)).get_settings().headers == [("Authorization", "Bearer 2024-01-01")]

@@ -18,7 +18,7 @@ from kubeproof.conformance.record.etcd.client import User
 from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record_running
 from kubeproof.conformance.record.etcd.endpoint import Security, connect
 from kubeproof.conformance.record.etcd.record import Plan
-from kubeproof.conformance.record.etcd.server import environment, running
+from kubeproof.conformance.record.etcd.server import make_etcd_environment, run_etcd_cluster
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
@@ -93,7 +93,7 @@ def test_credentials_that_cannot_be_used(endpoint: str, security: Security, prob
 def test_users(tmp_path: Path) -> None:
     assert BINARY is not None
     out = tmp_path / "run"
-    with running(BINARY, more=(*IMPATIENT, "--bcrypt-cost=4")) as cluster:
+    with run_etcd_cluster(BINARY, more=(*IMPATIENT, "--bcrypt-cost=4")) as cluster:
         url = f"http://127.0.0.1:{cluster.members[0].client_port}"
 
         def record(name: str, password: str) -> None:
@@ -102,7 +102,9 @@ def test_users(tmp_path: Path) -> None:
         record("root", "not needed yet")
         roles = "role add r", "role grant-permission r read /kubeproof/ --prefix", "user grant-role reader r"
         for words in ("user add root:secret", "user add reader:secret", *roles, "auth enable"):
-            subprocess.run(["etcdctl", "--endpoints", url, *words.split()], env=environment(), check=True, capture_output=True)
+            subprocess.run(
+                ["etcdctl", "--endpoints", url, *words.split()], env=make_etcd_environment(), check=True, capture_output=True
+            )
         record("root", "secret")
         assert (check_file(str(out), None, Limits()).verdict, "secret" in out.read_text()) == ("holds", False)
         with pytest.raises(CannotBeRecorded, match="invalid user ID or password"):

@@ -18,7 +18,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record
 from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answers, record_run
-from kubeproof.conformance.record.etcd.server import running
+from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic, Traffic
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, RunReader
@@ -69,8 +69,8 @@ def test_an_altered_answer_is_violated(answers: list[str], tmp_path: Path) -> No
 def test_answers_of_a_server_that_was_in_use_are_invalid(tmp_path: Path) -> None:
     assert BINARY is not None
     traffic = Traffic(seed=7, client=0)
-    with running(BINARY) as cluster, cluster.members[0].client() as client:
-        exchanged = [client.ask(*traffic.next()) for _ in range(60)]
+    with run_etcd_cluster(BINARY) as cluster, cluster.members[0].connect() as client:
+        exchanged = [client.ask(*traffic.generate_request()) for _ in range(60)]
     lines = [
         {"meta": {"server": cluster.version, "operations": 30}},
         *({"i": n, **line} for n, line in enumerate(exchanged[30:])),
@@ -245,7 +245,7 @@ def test_what_cannot_be_recorded(plan: Plan, format_: str, scenario: str | None,
 
 def test_equal_seeds_and_answers_make_equal_requests() -> None:
     for make in (lambda seed: Traffic(seed, 1), lambda seed: OddTraffic(seed, 1, Version.V3_6)):
-        one, same, other = ([traffic.next() for _ in range(200)] for traffic in map(make, (1, 1, 2)))
+        one, same, other = ([traffic.generate_request() for _ in range(200)] for traffic in map(make, (1, 1, 2)))
         assert one == same != other
 
 

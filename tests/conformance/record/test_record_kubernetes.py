@@ -108,7 +108,7 @@ def test_numbers() -> None:
         {"kind": "Table", "rows": [{"cells": ["10.96.3.4", "80:30500/TCP"]}], "metadata": {"resourceVersion": "80"}},
     ]
     numbering = Numbering(answers, "nodePort: 30001")
-    service, services, table = map(numbering.of, answers)
+    service, services, table = map(numbering.substitute, answers)
     assert service["metadata"] == {"generateName": "p-", "name": "p-<suffix 1>", "uid": "<uid 1>", "resourceVersion": "v1"}
     assert service["spec"] == {"clusterIP": "<ip 1>", "ports": [{"nodePort": "<port 1>"}, {"nodePort": 30001}]}
     assert services["metadata"] == {"resourceVersion": "v1+"}

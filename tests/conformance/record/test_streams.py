@@ -43,7 +43,7 @@ def followed(folder: Path, *script: Step, all_fields: bool = False) -> list[str]
     lines = []
 
     def write(kind: str, fields: Mapping[str, Any]) -> None:
-        line = {"kind": kind, "stream": "a/pods", "t": streams.now(), **fields}
+        line = {"kind": kind, "stream": "a/pods", "t": streams.format_now(), **fields}
         lines.append(msgspec.json.encode(line) + b"\n")
 
     with api_server(*script) as server:

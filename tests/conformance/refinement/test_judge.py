@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 
 from kubeproof.conformance.refinement.judge import Known
-from kubeproof.conformance.refinement.once import Alike, Once
+from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.refinement.scope import Scope
 from kubeproof.models import election, membership
 from kubeproof.models.logic.structures import Indexed, Open
@@ -56,7 +56,7 @@ def test_what_is_known_afterwards_was_known_before() -> None:
 
 
 def test_states_of_which_the_same_is_known_are_one() -> None:
-    alike: Alike[Known] = Alike()
+    alike: ContentInterner[Known] = ContentInterner()
     one = alike(known(0))
     assert alike(known(0)) is one
     assert alike(known(0, 1)) is not one
@@ -65,12 +65,12 @@ def test_states_of_which_the_same_is_known_are_one() -> None:
 
 def test_what_is_made_of_an_object_is_made_once() -> None:
     made: list[str] = []
-    once: Once[str, int] = Once(lambda value: made.append(value) or len(made))  # type: ignore[func-returns-value]
+    once: IdentityCache[str, int] = IdentityCache(lambda value: made.append(value) or len(made))  # type: ignore[func-returns-value]
     first, same = "".join(["a", "b"]), "".join(["a", "b"])
     assert (once(first), once(first), once(same)) == (1, 1, 2)
 
 
 def test_actions_look_at_what_they_read_and_change() -> None:
-    scope = Scope.of([election.election.actions["work_write"]])
+    scope = Scope.from_actions([election.election.actions["work_write"]])
     assert {each.name for each in scope.symbols} == {"working", "fencing_token", "write_sent", "write_of"}
     assert election.Request not in scope.sorts

@@ -10,9 +10,9 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.show import export
-from kubeproof.conformance.report.exports import itf, shiviz
+from kubeproof.conformance.report.exports import export_itf, export_shiviz
 from kubeproof.conformance.report.history import EVENTS_MAX, Arrow, History, read_history
-from kubeproof.conformance.report.text import lines_of
+from kubeproof.conformance.report.text import format_trace
 from kubeproof.conformance.run.run import Event, Header, write_run
 
 PING = {"type": "MsgHeartbeat", "from": "1", "to": "2"}
@@ -57,7 +57,7 @@ def test_components_that_are_described_in_words(tmp_path: Path) -> None:
     )
     assert history.arrows == [Arrow(0, 1, "b", False)]
     assert {phase[:4] for phase in history.phases} == {("a", "leader", 0, 1), ("a", "paused", 0, 1)}
-    assert [*lines_of(history)][2].endswith("a: -> waits  -> waits")
+    assert [*format_trace(history)][2].endswith("a: -> waits  -> waits")
 
 
 @pytest.mark.long
@@ -65,13 +65,13 @@ def test_a_long_run_is_shown_around_the_violation(tmp_path: Path) -> None:
     events = [Event(action="apply", actor="1", args={"index": index}) for index in range(EVENTS_MAX + 500)]
     path = tmp_path / "run"
     assert (run(path, *events).first, len(read_history(str(path)).events)) == (0, EVENTS_MAX)
-    assert [*lines_of(read_history(str(path)))][-1].startswith(f"(the Run continues after line {EVENTS_MAX + 1}")
+    assert [*format_trace(read_history(str(path)))][-1].startswith(f"(the Run continues after line {EVENTS_MAX + 1}")
     exported = CliRunner().invoke(export, [str(path), "--format", "itf"]).output
     assert len(json.loads(exported)["states"]) == len(events)
     around = read_history(str(path), EVENTS_MAX + 200)
     assert len(around.events) == EVENTS_MAX
     assert around.first == around.lines[0] - 2 == 299
-    assert next(line for line in lines_of(around) if "before" in line) == "(299 events before)"
+    assert next(line for line in format_trace(around) if "before" in line) == "(299 events before)"
 
 
 def test_vector_clocks_follow_messages(tmp_path: Path) -> None:
@@ -81,14 +81,16 @@ def test_vector_clocks_follow_messages(tmp_path: Path) -> None:
         Event(action="send", actor="1", message=PING),
         Event(action="receive", actor="2", message=PING),
     )
-    expression, separator, *log = shiviz(history)
+    expression, separator, *log = export_shiviz(history)
     found = re.findall(re.sub(r"\?<", "?P<", expression), "\n".join(log))
     assert separator == ""
     assert [(host, json.loads(clock)) for host, clock, _ in found] == [("2", {"2": 1}), ("1", {"1": 1}), ("2", {"1": 1, "2": 2})]
 
 
 def test_itf_has_integers_as_texts(tmp_path: Path) -> None:
-    [text] = itf(run(tmp_path / "run", Event(action="commit", actor="1", state={"commit": 2**62, "voters": ["1"], "x": None})))
+    [text] = export_itf(
+        run(tmp_path / "run", Event(action="commit", actor="1", state={"commit": 2**62, "voters": ["1"], "x": None}))
+    )
     trace = json.loads(text)
     assert trace["vars"] == ["action", "actor", "states"]
     assert trace["states"][0]["states"] == {"#map": [["1", {"commit": {"#bigint": str(2**62)}, "voters": ["1"]}]]}

@@ -25,9 +25,9 @@ from kubeproof.conformance.cli import (
     schedule,
     simulate,
 )
-from kubeproof.conformance.conform.campaign import Subject
+from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
-from kubeproof.conformance.conform.reference import reference_command
+from kubeproof.conformance.conform.reference import make_reference_command
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import check_operator
@@ -112,7 +112,7 @@ def test_a_replayed_violation_of_manifests_obeys_the_schema(tmp_path):
 
 @pytest.mark.long
 def test_the_result_of_a_component_obeys_the_schema():
-    subject = Subject(COMPONENTS["scheduler"], reference_command(("kube-scheduler",)))
+    subject = ComponentUnderTest(COMPONENTS["scheduler"], make_reference_command(("kube-scheduler",)))
     result = check_component("binding", subject, Options(replay="no fault", jobs=1), Limits())
     assert validate(result.as_json()).table
 
@@ -174,10 +174,10 @@ def test_a_number_of_numpy_becomes_a_plain_one():
 
 
 def test_a_resumed_result_has_its_type_again(tmp_path, monkeypatch):
-    monkeypatch.setattr("kubeproof.conformance.run.unfinished.cache_folder", lambda _: tmp_path)
+    monkeypatch.setattr("kubeproof.conformance.run.unfinished.locate_cache_folder", lambda _: tmp_path)
     result = Result("raft", "exploration", Verdict.HOLDS, details=ExplorationDetails(refines={"raft": RefinementCounts(5)}))
-    UnfinishedResults("verify").judged("raft", lambda: result)
-    assert UnfinishedResults("verify").judged("raft", pytest.fail).details.refines["raft"].local_steps == 5
+    UnfinishedResults("verify").recall_or_check("raft", lambda: result)
+    assert UnfinishedResults("verify").recall_or_check("raft", pytest.fail).details.refines["raft"].local_steps == 5
 
 
 def test_the_source_reads_details_by_attribute():
@@ -190,5 +190,5 @@ def test_the_source_reads_details_by_attribute():
 
 def test_a_refuted_custom_property_is_explained_without_a_strength():
     details = ProofDetails(spec="lock", sentence="One holder.", source="a paper", steps=2)
-    lines = prove.proof_lines(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
+    lines = prove.format_proof(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
     assert lines[-1].strip() == "source: a paper"

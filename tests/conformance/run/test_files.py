@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.verdict import InvalidInput
 
 pytestmark = pytest.mark.fast
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.fast
 def test_the_old_content_stays_until_the_new_one_is_complete(tmp_path: Path) -> None:
     path = tmp_path / "out"
     path.write_text("old")
-    with replacing(str(path)) as file:
+    with write_atomically(str(path)) as file:
         file.write(b"new")
         file.flush()
         assert path.read_text() == "old"
@@ -33,7 +33,7 @@ def test_the_old_content_stays_until_the_new_one_is_complete(tmp_path: Path) -> 
 def test_an_exception_leaves_everything_as_it_was(tmp_path: Path) -> None:
     path = tmp_path / "out"
     path.write_text("old")
-    with suppress(RuntimeError), replacing(str(path)) as file:
+    with suppress(RuntimeError), write_atomically(str(path)) as file:
         file.write(b"new")
         raise RuntimeError
     assert path.read_text() == "old"
@@ -45,7 +45,7 @@ def test_links_and_permissions_stay(tmp_path: Path) -> None:
     path.write_text("old")
     path.chmod(0o640)
     link.symlink_to(path)
-    with replacing(str(link)) as file:
+    with write_atomically(str(link)) as file:
         file.write(b"new")
     assert (link.is_symlink(), path.read_text(), stat.S_IMODE(path.stat().st_mode)) == (True, "new", 0o640)
 
@@ -53,15 +53,15 @@ def test_links_and_permissions_stay(tmp_path: Path) -> None:
 def test_a_new_file_has_the_usual_permissions(tmp_path: Path) -> None:
     usual, path = tmp_path / "usual", tmp_path / "out"
     usual.touch()
-    with replacing(str(path)):
+    with write_atomically(str(path)):
         pass
     assert path.stat().st_mode == usual.stat().st_mode
 
 
 KILLED = """
 import os, signal, sys
-from kubeproof.conformance.run.files import replacing
-with replacing(sys.argv[1]) as file:
+from kubeproof.conformance.run.files import write_atomically
+with write_atomically(sys.argv[1]) as file:
     file.write(b"half")
     file.flush()
     os.kill(os.getpid(), signal.SIGKILL)
@@ -76,7 +76,7 @@ def test_a_killed_program_leaves_nothing(tmp_path: Path) -> None:
 
 
 def test_missing_folders_are_created(tmp_path: Path) -> None:
-    with replacing(str(tmp_path / "evidence" / "today" / "out")) as file:
+    with write_atomically(str(tmp_path / "evidence" / "today" / "out")) as file:
         file.write(b"new")
     assert (tmp_path / "evidence" / "today" / "out").read_text() == "new"
 
@@ -89,7 +89,7 @@ def test_a_file_in_another_file_system_is_copied(tmp_path: Path, monkeypatch: py
         raise OSError(16, "Device or resource busy")
 
     monkeypatch.setattr(Path, "replace", refuse)
-    with replacing(str(path)) as file:
+    with write_atomically(str(path)) as file:
         file.write(b"new")
     assert path.read_text() == "new"
 
@@ -102,18 +102,18 @@ def test_a_file_that_gets_no_name_is_copied(tmp_path: Path, monkeypatch: pytest.
         raise OSError(2, "No such file or directory")
 
     monkeypatch.setattr(os, "link", refuse)
-    with replacing(str(path)) as file:
+    with write_atomically(str(path)) as file:
         file.write(b"new")
     assert (path.read_text(), [*tmp_path.iterdir()]) == ("new", [path])
     monkeypatch.setattr(shutil, "copyfileobj", refuse)
-    with pytest.raises(InvalidInput, match="cannot write"), replacing(str(path)) as file:
+    with pytest.raises(InvalidInput, match="cannot write"), write_atomically(str(path)) as file:
         file.write(b"newer")
     assert (path.read_text(), [*tmp_path.iterdir()]) == ("new", [path])
 
 
 def test_pipes_are_written_directly() -> None:
     read, write = os.pipe()
-    with replacing(f"/dev/fd/{write}") as file:
+    with write_atomically(f"/dev/fd/{write}") as file:
         file.write(b"text")
     os.close(write)
     with open(read, "rb") as pipe:
@@ -123,5 +123,5 @@ def test_pipes_are_written_directly() -> None:
 def test_what_cannot_be_written_is_invalid(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     problem = r"^--junit: cannot write .*file/out: "
-    with pytest.raises(InvalidInput, match=problem), replacing(str(tmp_path / "file" / "out"), "--junit"):
+    with pytest.raises(InvalidInput, match=problem), write_atomically(str(tmp_path / "file" / "out"), "--junit"):
         pytest.fail("there is no such folder")

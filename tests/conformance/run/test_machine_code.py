@@ -18,7 +18,7 @@ pytestmark = pytest.mark.fast
 
 def test_a_new_installation_finds_the_machine_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(compiling, "IS_CHECKOUT", False)
-    monkeypatch.setattr(compiling, "cache_folder", lambda name: tmp_path / "cache" / name)
+    monkeypatch.setattr(compiling, "locate_cache_folder", lambda name: tmp_path / "cache" / name)
     source, module = tmp_path / "installed" / "twice.py", ModuleType("twice")
     monkeypatch.setitem(sys.modules, "twice", module)
     hits = []

@@ -11,7 +11,7 @@ import pytest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.ahead import Ahead
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.workers.processes import make_local_executor
 
 NAMES = ["slow", "wrong", "killed", "quick", "last", "quick"]
 
@@ -27,7 +27,7 @@ def judge(name: str, _limits: Limits) -> Result:
 
 
 def test_each_subject_has_its_own_result() -> None:
-    judged = Ahead("planted", judge, NAMES, Limits, processes(2))
+    judged = Ahead("planted", judge, NAMES, Limits, make_local_executor(2))
     first = judged("slow")
     assert (first.subject, first.verdict) == ("slow", Verdict.HOLDS)
     assert first.message != str(os.getpid())
@@ -40,4 +40,4 @@ def test_each_subject_has_its_own_result() -> None:
 
 
 def test_one_processor_needs_no_workers() -> None:
-    assert Ahead("planted", judge, ["quick", "last"], Limits, processes(1))("quick").message == str(os.getpid())
+    assert Ahead("planted", judge, ["quick", "last"], Limits, make_local_executor(1))("quick").message == str(os.getpid())

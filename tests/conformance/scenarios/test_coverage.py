@@ -13,11 +13,11 @@ import kubeproof
 from kubeproof.conformance.cli.explore import explore as explore_command
 from kubeproof.conformance.cli.verify import verify as verify_command
 from kubeproof.conformance.explore import known_steps
-from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
-from kubeproof.conformance.scenarios.own_model import imported
+from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.walk import walk
 
 TEXT = """
@@ -67,17 +67,17 @@ def written(**parts: str) -> str:
 
 
 def explored(how: How = PLAINLY, **parts: str) -> Result:
-    with imported(written(**parts)) as own:
-        return explore_scenario("counter", own.scenario(), Limits(), how)
+    with import_model(written(**parts)) as own:
+        return explore_scenario("counter", own.make_scenario(), Limits(), how)
 
 
 def walked(**parts: str) -> Result:
-    with imported(written(**parts)) as own:
-        return walk("counter", own.scenario(), 3, 1, Limits())
+    with import_model(written(**parts)) as own:
+        return walk("counter", own.make_scenario(), 3, 1, Limits())
 
 
 def text(result: Result) -> str:
-    return "\n".join(exploration_lines(result))
+    return "\n".join(format_exploration(result))
 
 
 # ---- nothing to check

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import kubeproof
-from kubeproof.conformance.catalogue import model_of
+from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explored_graph import ExploredGraph, number_states
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.state_graph import StateGraph
@@ -19,9 +19,9 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios import goals
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
-from kubeproof.conformance.scenarios.refine import map_for
+from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.scenarios.scenario import Scenario, checked, load
+from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.election.refinement import UNNEEDED
 from kubeproof.impl.client.controller import no_keys
 from kubeproof.impl.client.work_queue import WorkQueue
@@ -36,7 +36,7 @@ CONVERGE = "stateful_set.pods_converge"
 
 
 def explore_cluster(cluster, *bugs, refines="replica_set"):
-    scenario = checked("test", Scenario("control-plane", options={"cluster": cluster}, bugs=[*bugs]))
+    scenario = validate_scenario("test", Scenario("control-plane", options={"cluster": cluster}, bugs=[*bugs]))
     return explore_scenario("test", scenario, Limits(), How(refines=(refines,)))
 
 
@@ -45,7 +45,7 @@ def check_goal(model, goal):
     bare = replace(model, always=(), recoverable=(), eventually=())
     search = (WholeExploration if model.is_whole else Exploration)(bare, Limits())
     search.run()
-    return goals.check_theorems([map_for(goal.partition(".")[0], model)], search, Limits())[goal]
+    return goals.check_theorems([find_refinement_map(goal.partition(".")[0], model)], search, Limits())[goal]
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_a_goal_that_is_never_missed_or_lacks_its_controller_is_not_checked(scen
 
 def test_a_collector_that_waits_for_deletions_leaves_garbage():
     # The cluster's own goal would end a scenario first.
-    model = model_of("control-plane")(cluster="late-collector", bugs=["deletions_of_owners_only"])
+    model = load_model_factory("control-plane")(cluster="late-collector", bugs=["deletions_of_owners_only"])
     assert check_goal(model, COLLECTED).lasso
 
 
@@ -113,7 +113,7 @@ def test_retries_without_progress_are_a_fair_loop(monkeypatch):
 
 
 def explore_election(**fields):
-    return explore_scenario("test", checked("test", Scenario("election", refines=["election"], **fields)), Limits())
+    return explore_scenario("test", validate_scenario("test", Scenario("election", refines=["election"], **fields)), Limits())
 
 
 def test_a_goal_of_too_large_a_model_rules_out_holds_unless_the_scenario_leaves_it_out(monkeypatch):
@@ -180,33 +180,33 @@ def test_the_compiled_graph_has_the_edges_of_the_plain_one(scenario):
                 classes.setdefault(kind, set()).update([] if is_fault else [edge])
         return edges, {frozenset(members) for members in classes.values() if members}
 
-    model = load(scenario).smallest().model()
+    model = load(scenario).shrink_to_smallest().model()
     assert summarize(ExploredGraph(number_states(model, Limits(), None))) == summarize(StateGraph(model, Limits()))
 
 
 def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover(monkeypatch):
     settings = {"workload": "replicaset", "fault": "crash", "replicas": 2, "delays": 0}
-    assert check_goal(model_of("failover")(**settings), BOUND) == Outcome()
+    assert check_goal(load_model_factory("failover")(**settings), BOUND) == Outcome()
     replace_all = Scheduler.replace
     monkeypatch.setattr(
         Scheduler,
         "replace",
         lambda self, kind, objects, now: replace_all(self, kind, objects[:1] if kind == "nodes" else objects, now),
     )
-    assert check_goal(model_of("failover")(**settings), BOUND).lasso
+    assert check_goal(load_model_factory("failover")(**settings), BOUND).lasso
 
 
 @pytest.mark.long
 def test_evictions_that_recur_only_while_a_request_never_arrives_are_no_fair_loop():
-    assert check_goal(model_of("failover")(workload="replicaset", fault="node"), KEPT) == Outcome()
+    assert check_goal(load_model_factory("failover")(workload="replicaset", fault="node"), KEPT) == Outcome()
 
 
 @pytest.mark.long
 def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover(monkeypatch):
     settings = {"workload": "statefulset", "fault": "crash"}
-    assert check_goal(model_of("failover")(**settings), CONVERGE) == Outcome()
+    assert check_goal(load_model_factory("failover")(**settings), CONVERGE) == Outcome()
     monkeypatch.setattr(import_module("kubeproof.impl.controllers.stateful_set"), "_next_outdated", lambda _: [])
-    assert check_goal(model_of("failover")(**settings), CONVERGE).lasso
+    assert check_goal(load_model_factory("failover")(**settings), CONVERGE).lasso
 
 
 @pytest.mark.long

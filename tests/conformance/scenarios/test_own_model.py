@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.explore import asking, known_steps
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.own_model import imported
+from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.walk import walk
 from tests.timing import TIMEOUT_S
@@ -30,8 +30,8 @@ STATES = 56
 
 
 def explored(name: object, *settings: str, how: How = ONCE) -> Result:
-    with imported(str(name)) as own:
-        return explore_scenario(str(name), own.scenario(settings=settings), Limits(), how)
+    with import_model(str(name)) as own:
+        return explore_scenario(str(name), own.make_scenario(settings=settings), Limits(), how)
 
 
 def written(folder: Path, *changes: tuple[str, str]) -> Path:
@@ -56,11 +56,11 @@ def test_the_page_shows_the_example() -> None:
 
 
 def test_the_count_is_that_of_a_plain_search() -> None:
-    with imported(str(LOCK)) as own:
-        model = own.scenario(settings=["clients=3"]).model()
-        seen, waiting = {first_state(model)}, [first_state(model)]
+    with import_model(str(LOCK)) as own:
+        model = own.make_scenario(settings=["clients=3"]).model()
+        seen, waiting = {make_initial_state(model)}, [make_initial_state(model)]
         while waiting:
-            reached = {state for _, state in successors(model, waiting.pop())} - seen
+            reached = {state for _, state in generate_successors(model, waiting.pop())} - seen
             seen |= reached
             waiting += reached
     assert len(seen) == STATES
@@ -91,8 +91,8 @@ def test_a_counterexample_happens_again_with_the_file_only(tmp_path: Path) -> No
 
 
 def test_walks_find_the_bug_too() -> None:
-    with imported(str(LOCK)) as own:
-        result = walk("lock", own.scenario(settings=["expires=true"]), 1000, 1, Limits())
+    with import_model(str(LOCK)) as own:
+        result = walk("lock", own.make_scenario(settings=["expires=true"]), 1000, 1, Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "exclusive")
 
 
@@ -199,8 +199,8 @@ NO_COMMA = 'always=(Property("exclusive", "No two clients hold the lock.", exclu
 def test_a_mistake_is_named_with_its_place(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, old: str, new: str, problem: str, threads: int
 ) -> None:
-    monkeypatch.setattr(asking, "SHARED_S", 0)  # other processes take steps, too
-    monkeypatch.setattr(asking, "FORKED_S", 0)
+    monkeypatch.setattr(asking, "PARALLEL_FROM_S", 0)  # other processes take steps, too
+    monkeypatch.setattr(asking, "FORK_AFTER_S", 0)
     path = written(tmp_path, (old, new), ("class Lock", "COUNT = __import__('itertools').count()\n\n\nclass Lock"))
     with pytest.raises(InvalidInput) as rejected:
         explored(path, "expires=true", how=How(threads=threads))

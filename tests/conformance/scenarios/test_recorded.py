@@ -9,21 +9,21 @@ from io import BytesIO
 import msgspec
 import pytest
 
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Step
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import recorded
-from kubeproof.conformance.scenarios.scenario import Scenario, checked
+from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 
 pytestmark = pytest.mark.fast
 
 
 def random_way(model: Model, seed: int, steps: int) -> recorded.Way:
-    draw, state = random.Random(seed), first_state(model)
+    draw, state = random.Random(seed), make_initial_state(model)
     way: list[tuple[Action, GlobalState]] = []
-    while len(way) < steps and (choices := list(successors(model, state))):
+    while len(way) < steps and (choices := list(generate_successors(model, state))):
         way.append(draw.choice(choices))
         state = way[-1][1]
     return way
@@ -39,12 +39,12 @@ def random_way(model: Model, seed: int, steps: int) -> recorded.Way:
 )
 @pytest.mark.parametrize("seed", range(5))
 def test_the_header_leads_along_the_same_way(system: str, size: dict[str, int], seed: int) -> None:
-    scenario = checked("test", Scenario(system, Verdict.HOLDS, size=size))
+    scenario = validate_scenario("test", Scenario(system, Verdict.HOLDS, size=size))
     model, file = scenario.model(), BytesIO()
     way = random_way(model, seed, steps=25)
     recorded.write(file, "test", scenario, model, way)
     header = msgspec.json.decode(file.getvalue().splitlines()[0], type=Header)
-    again, numbers = recorded.scenario_of(header)
+    again, numbers = recorded.read_header(header)
     assert (again.system, again.size) == (system, scenario.size)
     assert recorded.take(again.model(), numbers, Limits()) == way
 
@@ -67,7 +67,7 @@ class Lamp:
 
 def test_a_way_that_goes_round_says_from_where() -> None:
     model = Model(Lamp(), ("lamp",))
-    assert recorded.sentences(model, random_way(model, 1, steps=3)) == [
+    assert recorded.describe_steps(model, random_way(model, 1, steps=3)) == [
         "1. lamp: switch -> on",
         "From here on the same again and again:",
         "2. lamp: switch -> off",

@@ -20,12 +20,12 @@ import pytest
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
-from kubeproof.conformance.scenarios.own_model import imported
+from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
-from kubeproof.conformance.scenarios.track_record import left_out
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
+from kubeproof.conformance.scenarios.track_record import find_skip_reason
 from kubeproof.conformance.systems.raft.simulation import simulate
-from kubeproof.conformance.systems.raft.simulation.plan import plan_from, varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import draw_plan, read_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from tests.recorded import TESTDATA, needs_recordings
@@ -46,8 +46,8 @@ OF_EACH_SYSTEM = (
     "store-checkpoint-lost",
     "watch-event-duplicated",
 )
-INSTALLED = [name for name in OF_EACH_SYSTEM if not left_out(load(name))]
-OTHERS = [path.stem for path in shipped(BUGS) if path.stem not in OF_EACH_SYSTEM]
+INSTALLED = [name for name in OF_EACH_SYSTEM if not find_skip_reason(load(name))]
+OTHERS = [path.stem for path in list_shipped(BUGS) if path.stem not in OF_EACH_SYSTEM]
 
 
 @pytest.mark.parametrize("path", sorted((ROOT / "traces").glob("*.ndjson")), ids=lambda path: path.stem)
@@ -60,10 +60,10 @@ def test_what_ships_happens_again(path: Path) -> None:
 
 @pytest.mark.parametrize("seed", range(1, 9))
 def test_varied_runs_happen_again(tmp_path: Path, seed: int) -> None:
-    plan, out = varied_plan(seed, 700), str(tmp_path / "run.ndjson")
+    plan, out = draw_plan(seed, 700), str(tmp_path / "run.ndjson")
     run_plan(plan, Limits(), out)
     assert replay(out, Limits()).verdict is Verdict.HOLDS
-    assert plan_from(json.loads(json.dumps(plan.options()))) == plan
+    assert read_plan(json.loads(json.dumps(plan.options()))) == plan
 
 
 def test_a_violated_run_happens_again(tmp_path: Path) -> None:
@@ -84,7 +84,7 @@ def counterexample(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callabl
 @pytest.mark.long
 @pytest.mark.parametrize("name", [*OF_EACH_SYSTEM, *(pytest.param(name, marks=pytest.mark.slow) for name in OTHERS)])
 def test_counterexamples_happen_again(counterexample: Callable[[str], Path], name: str) -> None:
-    if why := left_out(load(name)):
+    if why := find_skip_reason(load(name)):
         pytest.skip(why)
     path = counterexample(name)
     result = replay(str(path), Limits())
@@ -253,8 +253,8 @@ ARRIVES = "eventually=(Eventually('arrives', 'It arrives.', lambda state: state 
 def test_loops_and_deadlocks_must_still_violate(tmp_path: Path, following: dict[int, int], wanted: str) -> None:
     model = tmp_path / "wheel.py"
     model.write_text(WHEEL.format(following=following, wanted=wanted.format(goal=3)))
-    with imported(str(model)) as own:
-        path = str(explore_scenario("wheel", own.scenario(), Limits()).details["counterexample"])
+    with import_model(str(model)) as own:
+        path = str(explore_scenario("wheel", own.make_scenario(), Limits()).details["counterexample"])
     assert replay(path, Limits(), model=str(model)).verdict is Verdict.HOLDS
     model.write_text(WHEEL.format(following=following, wanted=wanted.format(goal=2)))
     assert replay(path, Limits(), model=str(model)).details["field"] == "property"

@@ -10,18 +10,18 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.refine import map_for
-from kubeproof.conformance.scenarios.scenario import FULL, QUICK, load, shipped
+from kubeproof.conformance.scenarios.refine import find_refinement_map
+from kubeproof.conformance.scenarios.scenario import FULL, QUICK, list_shipped, load
 from tests.timing import expire_after
 
 
 @pytest.mark.slow  # `kubeproof verify` does the same, at the smallest pinned size
-@pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", list_shipped(), ids=lambda path: path.stem)
 def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     result = explore(path.stem, (), Limits())
     assert result.details["as_expected"], result.message
-    assert load(path.stem).pinned() == result.details["distinct"]
+    assert load(path.stem).get_pinned_count() == result.details["distinct"]
     assert result.details["complete"] is (result.verdict is Verdict.HOLDS)
     if result.verdict is Verdict.VIOLATED:
         run = RunReader[object](str(result.details["counterexample"]))
@@ -31,11 +31,11 @@ def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatc
 
 @pytest.mark.parametrize(
     "path",
-    [pytest.param(path, marks=pytest.mark.long if path.stem == "backup-restore" else ()) for path in shipped()],
+    [pytest.param(path, marks=pytest.mark.long if path.stem == "backup-restore" else ()) for path in list_shipped()],
     ids=lambda path: path.stem,
 )
 def test_every_pinned_count_is_right(path: Path) -> None:
-    usual, smallest = load(path.stem).size, load(path.stem).smallest().size
+    usual, smallest = load(path.stem).size, load(path.stem).shrink_to_smallest().size
     for pinned in load(path.stem).distinct:
         if pinned.size in (usual, smallest):
             continue  # explored above, or by `kubeproof verify`
@@ -122,7 +122,7 @@ NOT_REFINING = {
 
 @pytest.mark.long
 def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
-    holding = {path.stem: load(path.stem) for group in (QUICK, FULL) for path in shipped(group)}
+    holding = {path.stem: load(path.stem) for group in (QUICK, FULL) for path in list_shipped(group)}
     holding = {name: scenario for name, scenario in holding.items() if scenario.expected is Verdict.HOLDS}
     # Most scripts are about controllers without a specification. Their rules are checked instead.
     # Specifications do not judge third-party nodes.
@@ -130,4 +130,4 @@ def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     assert unrefined == set(NOT_REFINING)
     for scenario in holding.values():
         for spec in scenario.refines:
-            map_for(spec, scenario.model())
+            find_refinement_map(spec, scenario.model())

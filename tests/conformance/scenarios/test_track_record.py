@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from kubeproof.conformance.catalogue import known_bugs
+from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios import scenario as scenarios
@@ -27,13 +27,13 @@ def _evidence_goes_elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 @pytest.mark.long
 def test_what_ships_says_whose_bug_it_is() -> None:
     for id_, scenario in bugs.load_bugs().items():
-        assert bugs.reference(scenario), id_
-        assert bugs.cause(scenario), id_
+        assert bugs.get_bug_reference(scenario), id_
+        assert bugs.describe_cause(scenario), id_
 
 
 @pytest.mark.long
 def test_the_reference_is_where_the_bug_is_declared() -> None:
-    assert bugs.reference(bugs.load_bugs()["store-lone-tombstone"]) == "etcd#19179"
+    assert bugs.get_bug_reference(bugs.load_bugs()["store-lone-tombstone"]) == "etcd#19179"
 
 
 SCHEDULED = "reproduced by a schedule of the simulator; the docstring of raft/model says why no search finds it"
@@ -64,16 +64,16 @@ WITHOUT_A_ROW = {
 @pytest.mark.long
 def test_all_other_switches_have_a_row() -> None:
     in_rows = {name for scenario in bugs.load_bugs().values() for name in scenario.bugs}
-    assert known_bugs().keys() - in_rows == WITHOUT_A_ROW.keys()
+    assert load_known_bugs().keys() - in_rows == WITHOUT_A_ROW.keys()
 
 
 @pytest.mark.long
 def test_a_bug_is_found_and_its_control_is_silent() -> None:
-    result = bugs.judge(TWICE, Limits())
+    result = bugs.check_bug(TWICE, Limits())
     assert (result.verdict, result.kind, result.property, result.message) == (Verdict.HOLDS, "bug", "election_safety", "")
     details = dict(result.details)
     assert Path(str(details.pop("counterexample"))).exists()
-    assert details.pop("states") == bugs.load_bugs()[TWICE].pinned()
+    assert details.pop("states") == bugs.load_bugs()[TWICE].get_pinned_count()
     assert len(details.pop("story")) == details.pop("steps")
     assert details.pop("replay").startswith("kubeproof replay ")
     assert details.pop("violation").startswith("No two members are leader in the same term.")
@@ -155,7 +155,7 @@ def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.Monke
         return judged[0]
 
     monkeypatch.setattr("kubeproof.conformance.scenarios.explore.refine", control_only)
-    result = bugs.judge(TWICE, Limits())
+    result = bugs.check_bug(TWICE, Limits())
     assert (result.verdict, result.message) == (Verdict.UNKNOWN, "on: not checked by raft: too late")
 
 
@@ -164,7 +164,7 @@ def test_a_bug_that_is_refused_for_another_reason_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     assert twice.bug is not None
     other = msgspec.structs.replace(twice.bug, refused_by={"raft": "grant_vote.up_to_date"})
-    result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, bug=other), Limits())
+    result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, bug=other), Limits())
     assert result.verdict is Verdict.VIOLATED
     assert result.message == "on: expected steps rejected by grant_vote.up_to_date of raft, got grant_vote.voted_for_no_other"
 
@@ -176,13 +176,13 @@ def planted(**changes: Any) -> Scenario:
 
 
 def test_a_control_that_is_violated_is_no_pass() -> None:
-    result = bugs.judge_scenario("planted", planted(), Limits())
+    result = bugs.check_bug_scenario("planted", planted(), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "violated", "violated")
     assert result.message.startswith("off: expected holds, got reads_a_write")
 
 
 def test_a_bug_that_is_not_found_is_no_pass() -> None:
-    result = bugs.judge_scenario("planted", planted(size={"servers": 1, "clients": 2}), Limits())
+    result = bugs.check_bug_scenario("planted", planted(size={"servers": 1, "clients": 2}), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "holds")
     assert result.message.startswith("on: expected a violation of reads_a_write, got holds")
 
@@ -190,7 +190,7 @@ def test_a_bug_that_is_not_found_is_no_pass() -> None:
 @pytest.mark.long
 def test_another_property_than_expected_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
-    result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, property="log_matching"), Limits())
+    result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, property="log_matching"), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "violated")
     assert "expected a violation of log_matching, got election_safety" in result.message
 
@@ -199,33 +199,35 @@ def test_another_property_than_expected_is_no_pass() -> None:
 def test_a_control_that_proves_nothing_is_no_pass() -> None:
     """Nobody is elected in a control that must see a leader."""
     twice = bugs.load_bugs()[TWICE]
-    result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"terms": 0}), Limits())
+    result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"terms": 0}), Limits())
     assert (result.verdict, result.details["off"]) == (Verdict.UNKNOWN, "unknown")
     assert result.message == "off: no step changes the initial state within terms=0"
-    result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits())
+    result = bugs.check_bug_scenario(
+        TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits()
+    )
     assert (result.verdict, result.details["off"]) == (Verdict.VIOLATED, "violated")
     assert "got sometimes" in result.message
 
 
 def test_a_limit_is_unknown() -> None:
-    assert bugs.judge(TWICE, Limits(time_limit_s=0)).verdict is Verdict.UNKNOWN
+    assert bugs.check_bug(TWICE, Limits(time_limit_s=0)).verdict is Verdict.UNKNOWN
 
 
 def test_an_unknown_bug_is_rejected() -> None:
     with pytest.raises(InvalidInput, match=r"nope: no such bug \(`kubeproof bugs --list` lists all\)"):
-        bugs.judge("nope", Limits())
+        bugs.check_bug("nope", Limits())
 
 
 def test_an_option_of_the_control_is_what_makes_the_bug() -> None:
     scenario = planted(bug=Bug("a book", {"mended": True, "old": False}))
-    assert bugs.cause(scenario) == "mended=false, old=true"
-    assert bugs.reference(scenario) == "a book"
+    assert bugs.describe_cause(scenario) == "mended=false, old=true"
+    assert bugs.get_bug_reference(scenario) == "a book"
 
 
 def test_a_size_of_the_control_is_what_makes_the_bug() -> None:
     scenario = planted(bug=Bug("a book", {"servers": 1}))
-    assert bugs.cause(scenario) == "servers=2"
-    assert bugs.judge_scenario("planted", scenario, Limits()).verdict is Verdict.HOLDS
+    assert bugs.describe_cause(scenario) == "servers=2"
+    assert bugs.check_bug_scenario("planted", scenario, Limits()).verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(

@@ -10,16 +10,16 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.scenarios.actions import taken_actions
-from kubeproof.conformance.scenarios.verify import REAL, real_recordings, recordings
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.scenarios.actions import check_action_coverage
+from kubeproof.conformance.scenarios.verify import REAL, list_real_traces, replay_real_traces
+from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.raft.log import RaftLog
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES, load
 
 
 def verdicts(folder: Path) -> list[tuple[str, Verdict]]:
-    return [(Path(result.subject).name, result.verdict) for result in real_recordings(folder, Limits, processes(1))]
+    return [(Path(result.subject).name, result.verdict) for result in replay_real_traces(folder, Limits, make_local_executor(1))]
 
 
 def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -36,7 +36,7 @@ def test_a_raft_that_votes_for_a_shorter_log_differs_from_the_library(tmp_path: 
     shutil.copy(REAL / "raft/asynchronous.ndjson.gz", tmp_path / "raft")
     assert verdicts(tmp_path) == [("raft", Verdict.HOLDS)]
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda *_: True)
-    [result] = real_recordings(tmp_path, Limits, processes(1))
+    [result] = replay_real_traces(tmp_path, Limits, make_local_executor(1))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "same_steps")
     assert "MsgVote has another effect on member" in result.message
 
@@ -52,8 +52,8 @@ def test_missing_recordings_are_no_pass(tmp_path: Path) -> None:
 
 
 def test_each_component_has_recordings_and_they_stay_small() -> None:
-    assert {path.parent.name for path in recordings(REAL)} == {"apiserver", "controllers", "etcd", "raft", "scheduler"}
-    assert sum(path.stat().st_size for path in recordings(REAL)) < 5_000_000
+    assert {path.parent.name for path in list_real_traces(REAL)} == {"apiserver", "controllers", "etcd", "raft", "scheduler"}
+    assert sum(path.stat().st_size for path in list_real_traces(REAL)) < 5_000_000
 
 
 def explored(*untaken: str) -> list[Result]:
@@ -66,7 +66,7 @@ def explored(*untaken: str) -> list[Result]:
 
 def test_every_action_must_be_taken() -> None:
     """`kubeproof verify --shipped` checks this with the results of all scenarios."""
-    assert taken_actions(explored()).verdict is Verdict.HOLDS
-    missing = taken_actions(explored("job.count"))
+    assert check_action_coverage(explored()).verdict is Verdict.HOLDS
+    missing = check_action_coverage(explored("job.count"))
     assert (missing.verdict, missing.message) == (Verdict.VIOLATED, "no scenario takes job.count")
-    assert taken_actions([*explored(), Result("late", "exploration", Verdict.UNKNOWN)]).verdict is Verdict.UNKNOWN
+    assert check_action_coverage([*explored(), Result("late", "exploration", Verdict.UNKNOWN)]).verdict is Verdict.UNKNOWN

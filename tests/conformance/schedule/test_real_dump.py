@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.schedule.applying import change_of
+from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.installation import install
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
@@ -62,10 +62,10 @@ def test_pods_are_admitted_as_by_the_real_server(tmp_path):
         (tmp_path / "cluster.json").write_text(kubectl(saving))
         real = [json.loads(kubectl("create --dry-run=server -o json -f -", each)) for each in pods]
     decoder = Decoder()
-    saved = decoder.decoded(read_manifests([str(tmp_path / "cluster.json")], Limits()))
+    saved = decoder.decode_all(read_manifests([str(tmp_path / "cluster.json")], Limits()))
     for pod, expected in zip(pods, real, strict=True):
         (tmp_path / "pod.json").write_text(json.dumps(pod))
-        change = change_of(saved, decoder.decoded(read_manifests([str(tmp_path / "pod.json")], Limits())))
+        change = plan_change(saved, decoder.decode_all(read_manifests([str(tmp_path / "pod.json")], Limits())))
         [attempt] = install(change, partial(schedule, DEFAULT_PROFILE), Limits()).attempts.values()
         assert decisive(attempt.decision.state.pod.object) == decisive(expected)
     assert not decoder.ignored

@@ -11,7 +11,7 @@ import yaml
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
-from kubeproof.conformance.schedule.table import table
+from kubeproof.conformance.schedule.table import format_table
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
 from tests.recorded import TESTDATA, needs_recordings
@@ -59,7 +59,7 @@ def test_program(tmp_path):
 def test_table(tmp_path):
     result = placed(tmp_path, TEXT, "default/waits")
     assert result.message == "default/waits goes to large"
-    *_, best, fits, rejected = [line.split(maxsplit=1) for line in table(result.details)]
+    *_, best, fits, rejected = [line.split(maxsplit=1) for line in format_table(result.details)]
     assert (best[0], fits[0]) == ("large", "small")
     assert rejected == ["closed", "TaintToleration: node(s) had untolerated taint(s)"]
 
@@ -67,7 +67,7 @@ def test_table(tmp_path):
 def test_many_nodes_with_the_same_reason_share_a_row(tmp_path):
     small = [node(f"small-{number:03}", "500m") for number in range(100)]
     result = placed(tmp_path, json.dumps([*small, pod("waits")]))
-    assert table(result.details)[1:] == ["small-000 and 99 others  NodeResourcesFit: Insufficient cpu"]
+    assert format_table(result.details)[1:] == ["small-000 and 99 others  NodeResourcesFit: Insufficient cpu"]
 
 
 def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
@@ -81,7 +81,7 @@ def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
         "best": ["only"],
         "candidates": [{"node": "only", "victims": ["default/old"], "pdbViolations": 0}],
     }
-    assert table(result.details)[-1].endswith("NodeResourcesFit: Insufficient cpu; fits without default/old")
+    assert format_table(result.details)[-1].endswith("NodeResourcesFit: Insufficient cpu; fits without default/old")
 
 
 def test_a_pod_with_only_a_uid_gets_its_priority(tmp_path):

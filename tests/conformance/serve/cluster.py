@@ -7,7 +7,7 @@ from io import BytesIO
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.serve.components import Components, control_plane
+from kubeproof.conformance.serve.components import Components, assemble_control_plane
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import Options
@@ -30,7 +30,7 @@ class Cluster:
         clock = Clock(lambda: self.now)
         recording = Recording(self.run, Options(seed=seed, time=self.now))
         self.handler = Handler(Alone(clock, Random(seed)), clock, lambda: None, recording)
-        self.components = Components(control_plane(nodes, Random(seed)), self.handler, lambda: seconds(self.now))
+        self.components = Components(assemble_control_plane(nodes, Random(seed)), self.handler, lambda: seconds(self.now))
         self.wait(0)
 
     def wait(self, duration: int) -> None:

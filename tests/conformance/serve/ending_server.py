@@ -16,12 +16,12 @@ from typing import Any
 
 from kubeproof.conformance.serve import server
 from kubeproof.conformance.serve.application import Application
-from kubeproof.conformance.serve.credentials import certificate
+from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.serve.handler import Handler
 
 TOKEN, ANSWERED_S = "token", 0.5
 """The response is under way for so long."""
-respond, events_of = Application.__call__, Handler.events
+respond, events_of = Application.__call__, Handler.take_events
 has_answered = False
 
 
@@ -43,11 +43,11 @@ def main(folder: Path, port: int, *, ends: bool) -> None:
     """Serve the objects in the folder."""
     kept = folder / "identity"
     if not kept.exists():
-        kept.write_bytes(pickle.dumps(certificate("127.0.0.1", datetime.now(UTC))))
+        kept.write_bytes(pickle.dumps(generate_certificate("127.0.0.1", datetime.now(UTC))))
     identity = pickle.loads(kept.read_bytes())
     vars(server).update(certificate=lambda *_: identity, token_urlsafe=lambda _: TOKEN)
     if ends:
-        Application.__call__, Handler.events = respond_and_end, events_before
+        Application.__call__, Handler.take_events = respond_and_end, events_before
     options = server.Options(port=port, kubeconfig=str(folder / "kubeconfig"), data=str(folder / "data"))
     server.serve(options, lambda url, _: print(f"{url} is ready: ", flush=True))
 

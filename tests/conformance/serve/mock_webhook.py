@@ -13,7 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.serve.credentials import certificate
+from kubeproof.conformance.serve.credentials import generate_certificate
 
 
 class Mock(NamedTuple):
@@ -41,7 +41,7 @@ def mock_webhook(folder: Path) -> Iterator[Mock]:
             with suppress(OSError):
                 self.wfile.write(found)
 
-    identity, tls = certificate("127.0.0.1", datetime.now(UTC)), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    identity, tls = generate_certificate("127.0.0.1", datetime.now(UTC)), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     (file := folder / "webhook.pem").write_bytes(identity.certificate + identity.key)
     tls.load_cert_chain(file)
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.record.etcd.server import free_ports
-from kubeproof.conformance.serve.credentials import certificate, write_kubeconfig
+from kubeproof.conformance.record.etcd.server import find_free_ports
+from kubeproof.conformance.serve.credentials import generate_certificate, write_kubeconfig
 from tests.timing import TIMEOUT_S
 
 API_SERVER, SCHEDULER, CONTROLLER_MANAGER = "kube-apiserver", "kube-scheduler", "kube-controller-manager"
@@ -29,7 +29,7 @@ def find(program: str) -> str:
 @contextmanager
 def component(program: str, folder: Path, kubeconfig: Path) -> Iterator[None]:
     """Run a scheduler or a controller manager, which leads at once."""
-    (port,) = free_ports(1)
+    (port,) = find_free_ports(1)
     options = ["--bind-address=127.0.0.1", f"--secure-port={port}", f"--cert-dir={folder}"]
     options += [f"--kubeconfig={kubeconfig}", "--leader-elect=false"]
     if program == CONTROLLER_MANAGER:
@@ -41,8 +41,8 @@ def component(program: str, folder: Path, kubeconfig: Path) -> Iterator[None]:
 @contextmanager
 def api_server(folder: Path, etcd: str) -> Iterator[Path]:
     """Run an API server on a store. Returns the kubeconfig."""
-    (port,) = free_ports(1)
-    identity = certificate("127.0.0.1", datetime.now(UTC))
+    (port,) = find_free_ports(1)
+    identity = generate_certificate("127.0.0.1", datetime.now(UTC))
     for name, content in (
         ("tls.crt", identity.certificate),
         ("tls.key", identity.key),

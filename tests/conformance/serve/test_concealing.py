@@ -17,15 +17,15 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.serve import serve
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.serve.components import Components, control_plane
+from kubeproof.conformance.serve.components import Components, assemble_control_plane
 from kubeproof.conformance.serve.concealing.lines import ConcealedHistory, ConcealedRun
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.etcd import recording as etcd
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import Options
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
-from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, LiveCluster, LiveOptions
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bodies import JSON, PROTOBUF
 from kubeproof.impl.apiserver.messages import Request
@@ -104,12 +104,12 @@ class Recorded:
     def send(self, code, method, path, body=None, media_type=JSON, accept=JSON):
         data = body if isinstance(body, bytes) else json.dumps(body).encode() if body else b""
         request = Request.to(method, path, {"content-type": media_type, "accept": accept}, data)
-        _, response = asyncio.run(self.handler.answer(request))
+        _, response = asyncio.run(self.handler.respond(request))
         assert response.code == code, response.body
         return response.body
 
     def settle(self):
-        starts = control_plane(1, Random(1), hashed=self.run.values.conceal)
+        starts = assemble_control_plane(1, Random(1), hashed=self.run.values.conceal)
         Components(starts, self.handler, lambda: seconds(NOW)).converge(syncs=True)
 
     def check(self, old=b"", new=b""):
@@ -140,7 +140,7 @@ def test_secrets_are_hidden_in_each_encoding(server):
         server.send(code, "POST", SECRETS, {"metadata": {"name": "pull"}, **pull})
     for accept in (JSON, TABLE):
         server.send(200, "GET", f"{SECRETS}?includeObject=Object", accept=accept)
-    assert len(server.handler.events(number, watch.body)) == 5
+    assert len(server.handler.take_events(number, watch.body)) == 5
     assert server.check().verdict == "holds"
 
 
@@ -233,7 +233,7 @@ def test_a_custom_kind_may_be_called_table(server):
 
 def test_webhooks_and_events_tell_no_value(server):
     class Webhook:
-        async def results(self, calls, _end):
+        async def call_all(self, calls, _end):
             request = calls[0].review["request"]
             patch = json.dumps([{"op": "add", "path": "/data/b", "value": encode("CANARY2")}])
             response = {"uid": request["uid"], "allowed": request["name"] == "good", "status": {"message": "CANARY is weak"}}
@@ -317,7 +317,7 @@ def test_the_library_hides_values_too(tmp_path):
 def test_the_run_of_several_masters_is_checked_and_replayed(tmp_path):
     file, codes = BytesIO(), []
     run = ConcealedRun(file)
-    cluster = LiveCluster(plan_of(1, 1), Live(seconds(NOW)), run, hashed=run.values.conceal)
+    cluster = LiveCluster(make_cluster_plan(1, 1), LiveOptions(seconds(NOW)), run, hashed=run.values.conceal)
     cluster.world.run(ELECTED_MS)
     for request in (
         Request("POST", f"{APPS}/deployments", body=json.dumps(workload()).encode()),
@@ -325,7 +325,7 @@ def test_the_run_of_several_masters_is_checked_and_replayed(tmp_path):
         Request("POST", SECRETS, body=b'{"data":{"a":"CANARY!"}}'),
         Request("GET", SECRETS),
     ):
-        cluster.ask(0, request, lambda response: codes.append(response.code))
+        cluster.send(0, request, lambda response: codes.append(response.code))
         cluster.world.run(cluster.world.now_ms + 1000)
     cluster.stop()
     content, path = file.getvalue(), tmp_path / "run"
@@ -345,7 +345,7 @@ def test_the_run_of_a_store_hides_only_objects_of_kubernetes(tmp_path):
     recording = etcd.Recording(ConcealedHistory(file), "test", {}, lambda: next(clock))
     for value in (b"plain", secret_in_protobuf(), json.dumps(widget(command="CANARY")).encode()):
         for request in (PutRequest(b"key", value), RangeRequest(b"key")):
-            recording.returned(request, recording.invoke("m1", request), store.do(request, 0).answer)
+            recording.write_return(request, recording.invoke("m1", request), store.do(request, 0).answer)
     content = file.getvalue()
     assert (find_traces(content), content.count(b"plain")) == ([], 2)
     assert check(tmp_path / "run", content).verdict == "holds"

@@ -11,7 +11,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.process import named
 from kubeproof.impl.client.requests import create
@@ -216,9 +216,9 @@ def test_runs(tmp_path: Path) -> None:
     for cluster in clusters:
         number, response = cluster.handler.handle(Request.to("GET", f"{PODS}?watch=1&allowWatchBookmarks=true"))
         cluster.deploy()
-        cluster.handler.events(number, response.body)
+        cluster.handler.take_events(number, response.body)
         cluster.wait(11)
-        cluster.handler.events(number, response.body, with_bookmark=True)
+        cluster.handler.take_events(number, response.body, with_bookmark=True)
     one, same, other = map(lines, clusters)
     assert one == same != other
     run = clusters[0].run.getvalue()
@@ -271,8 +271,8 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) 
 
 
 def test_a_rule_that_cannot_read_an_object_is_not_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    rule = all_rules()["surge_is_kept"]
-    monkeypatch.setitem(all_rules(), rule.id, rule._replace(holds=lambda write, _: write.creates or write.value["absent"]))
+    rule = load_all_rules()["surge_is_kept"]
+    monkeypatch.setitem(load_all_rules(), rule.id, rule._replace(holds=lambda write, _: write.creates or write.value["absent"]))
     result = checked(tmp_path / "run", run_of_rollout())
     assert (result.verdict, rule.id in result.details["properties"]) == (Verdict.HOLDS, False)
     assert "deployment-controller updates ReplicaSet default/web-" in result.details["not_judged"][rule.id]

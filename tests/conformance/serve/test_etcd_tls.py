@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.record.etcd.endpoint import Security, connect
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import Certificate, certificate
+from kubeproof.conformance.serve.credentials import Certificate, generate_certificate
 from kubeproof.impl.store.requests import PutRequest, PutResponse
 from tests.conformance.serve.server import PROGRAM
 from tests.conformance.serve.test_etcd import Client
@@ -36,7 +36,11 @@ def client_certificate() -> Certificate:
 @pytest.fixture(autouse=True)
 def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    made = {"server": certificate("127.0.0.1", datetime.now(UTC)), "client": client_certificate(), "other": client_certificate()}
+    made = {
+        "server": generate_certificate("127.0.0.1", datetime.now(UTC)),
+        "client": client_certificate(),
+        "other": client_certificate(),
+    }
     for name, each in made.items():
         Path(f"{name}.crt").write_bytes(each.certificate)
         Path(f"{name}.key").write_bytes(each.key)

@@ -102,7 +102,7 @@ def test_a_write_that_is_not_saved_is_never_visible(tmp_path: Path, monkeypatch:
     journal, handler = handling(tmp_path)
     assert handler.handle(creation("saved"))[1].code == 201
     number, watching = handler.handle(Request.to("GET", f"{MAPS}?watch=1"))
-    assert len(handler.events(number, watching.body)) == 1
+    assert len(handler.take_events(number, watching.body)) == 1
 
     def fail(*_: object) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
@@ -111,7 +111,7 @@ def test_a_write_that_is_not_saved_is_never_visible(tmp_path: Path, monkeypatch:
         patched.setattr(os, call, fail)
         assert handler.handle(creation("rejected"))[1].code == 500
     assert [handler.handle(each)[1].code for each in (Request("GET", f"{MAPS}/rejected"), creation("later"))] == [500, 500]
-    assert handler.events(number, watching.body) == []
+    assert handler.take_events(number, watching.body) == []
     with pytest.raises(InvalidInput, match="No space left on device"):
         handler.require_intact()
     journal.close()

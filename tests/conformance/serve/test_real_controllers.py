@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names
+from kubeproof.conformance.systems.kubernetes.answers.controllers.names import ClusterObject, Names
 from tests.conformance.serve.real_components import CONTROLLER_MANAGER, component, find
 from tests.conformance.serve.server import Cluster, served
 
@@ -166,7 +166,7 @@ class Player:
                 found = self._rest(client)
                 for name in playing:
                     own = [each for each in found if each.namespace == name and each.name != "kube-root-ca.crt"]
-                    states[f"{name}, step {number + 1}"] = _without_nodes(self._names[name].rest(number + 1, own))
+                    states[f"{name}, step {number + 1}"] = _without_nodes(self._names[name].canonicalize(number + 1, own))
         return states
 
     def _act(self, client: HTTPSConnection, namespace: str, act: Act) -> None:
@@ -181,13 +181,13 @@ class Player:
             code, answer = self._send(client, "PATCH", path, act.fields, "application/strategic-merge-patch+json")
         assert code < 300, answer
 
-    def _rest(self, client: HTTPSConnection) -> list[Found]:
+    def _rest(self, client: HTTPSConnection) -> list[ClusterObject]:
         """All objects, when they have not changed for some time."""
         begin = since = time.monotonic()
-        last: list[Found] = []
+        last: list[ClusterObject] = []
         while time.monotonic() < min(since + QUIET_S, begin + LONGEST_S):
             found = [
-                Found(kind, each)
+                ClusterObject(kind, each)
                 for kind, (group, plural) in PATHS.items()
                 for each in self._send(client, "GET", f"{group}/{plural}")[1]["items"]
             ]

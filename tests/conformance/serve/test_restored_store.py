@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.record.etcd.server import free_ports
+from kubeproof.conformance.record.etcd.server import find_free_ports
 from kubeproof.conformance.systems.kubernetes.model.objects import LABELS, TEMPLATE
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, REPLICA_SETS, SERVICE_ACCOUNTS
 from tests.conformance.serve.real_components import CONTROLLER_MANAGER, component, find
@@ -34,7 +34,7 @@ class Api:
     """Sends requests to a server that is restarted."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, (self.port,) = folder, free_ports(1)
+        self.folder, (self.port,) = folder, find_free_ports(1)
 
     @contextmanager
     def served(self, *options: str) -> Iterator[subprocess.Popen[str]]:

@@ -12,7 +12,7 @@ pytest.importorskip("httptools")
 pytest.importorskip("cryptography")
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import certificate
+from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.webhook_client import RESPONSE_MAX, WebhookClient
 from kubeproof.impl.apiserver.webhook_calls import Call
@@ -46,7 +46,7 @@ def called(mock, url, services=(), networks=(), seconds=30, **fields):
     async def result():
         client = WebhookClient(Destinations.parse(services, networks), resolve, connect)
         call = Call("a.b.c", url.replace("PORT", str(mock.port)), {"request": {}}, 30, mock.ca_bundle)._replace(**fields)
-        return await client.results([call], asyncio.get_running_loop().time() + seconds)
+        return await client.call_all([call], asyncio.get_running_loop().time() + seconds)
 
     return asyncio.run(result())[0], addresses
 
@@ -74,7 +74,7 @@ def test_a_flag_allows_a_network_and_no_other(mock):
 
 
 def test_certificates_are_verified(mock):
-    other = b64encode(certificate("127.0.0.1", datetime.now(UTC)).certificate).decode()
+    other = b64encode(generate_certificate("127.0.0.1", datetime.now(UTC)).certificate).decode()
     assert called(mock, "https://localhost:PORT/ok")[0] == ("responded", "{}", 200)
     assert "failed to verify" in called(mock, "https://near.example:PORT/ok")[0].text
     assert "failed to verify" in called(mock, "https://localhost:PORT/ok", ca_bundle=other)[0].text
@@ -144,7 +144,7 @@ def test_a_kept_connection_serves_further_calls_and_is_replaced_when_the_webhook
             client = WebhookClient(Destinations({"a/b": url}, keeps_connections=True))
             call = Call("hook", "https://b.a.svc/", {}, 30, service="a/b")
             end = asyncio.get_running_loop().time() + 60
-            codes = [(await client.results([call], end))[0].code for _ in range(4)]
+            codes = [(await client.call_all([call], end))[0].code for _ in range(4)]
             for (streams,) in client._idle.values():
                 streams[1].close()
             return codes

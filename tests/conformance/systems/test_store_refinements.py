@@ -9,11 +9,11 @@ from typing import NamedTuple
 
 import pytest
 
-from kubeproof.conformance.explore.plain import first_state, successors
-from kubeproof.conformance.refinement.judge import ghost_guards
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
+from kubeproof.conformance.refinement.judge import find_ghost_guards
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, list_shipped, load
 from kubeproof.conformance.systems.backup.refinement import BACKUP
 from kubeproof.conformance.systems.lease.refinement.lease import BY_COMPONENT, LEASE
 from kubeproof.conformance.systems.store.refinement import MVCC
@@ -27,7 +27,7 @@ from tests.conformance.refinement.steps import explored
 
 
 def named(group: str, systems: Sequence[str] = ("backup", "lease", "store", "watch")) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.partition("-")[0] in systems]
+    return [path.stem for path in list_shipped(group) if path.stem.partition("-")[0] in systems]
 
 
 class System(NamedTuple):
@@ -120,15 +120,15 @@ def test_a_mapping_says_what_it_omits(system: str) -> None:
 
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_no_guard_reads_a_history_variable(system: str) -> None:
-    assert not any(map(ghost_guards, SYSTEMS[system].specification.actions.values()))
+    assert not any(map(find_ghost_guards, SYSTEMS[system].specification.actions.values()))
 
 
 @pytest.mark.parametrize("name", named(FULL))
 def test_big_scenarios_can_be_made(name: str) -> None:
     scenario = load(name)
-    assert scenario.pinned()
+    assert scenario.get_pinned_count()
     model = scenario.model()
-    assert list(successors(model, first_state(model)))
+    assert list(generate_successors(model, make_initial_state(model)))
 
 
 def test_every_bug_is_refused_or_harmless() -> None:

@@ -11,17 +11,17 @@ from collections.abc import Callable
 import pytest
 
 from kubeproof.conformance.workers.executor import WorkerLost
-from kubeproof.conformance.workers.processes import AHEAD, Processes, map_in_order, processes
+from kubeproof.conformance.workers.processes import BACKLOG_PER_PROCESS, Processes, make_local_executor, map_in_order
 from tests import commands
 
 
 def test_every_task_has_a_result() -> None:
     calls = []
-    found = [*processes(2).over(lambda task: (task, os.getpid()), range(10), lambda: calls.append(1))]
+    found = [*make_local_executor(2).map_unordered(lambda task: (task, os.getpid()), range(10), lambda: calls.append(1))]
     assert sorted(task for task, _ in found) == [*range(10)]
     assert os.getpid() not in {process for _, process in found}
     assert calls
-    assert {*processes(1).over(lambda _: os.getpid(), range(3), lambda: None)} == {os.getpid()}
+    assert {*make_local_executor(1).map_unordered(lambda _: os.getpid(), range(3), lambda: None)} == {os.getpid()}
 
 
 def test_what_the_check_raises_ends_the_work() -> None:
@@ -30,7 +30,7 @@ def test_what_the_check_raises_ends_the_work() -> None:
 
     for count in (1, 2):
         with pytest.raises(TimeoutError, match="enough"):
-            list(processes(count).over(len, ["a", "b", "c"], check))
+            list(make_local_executor(count).map_unordered(len, ["a", "b", "c"], check))
 
 
 @pytest.mark.parametrize(
@@ -49,13 +49,13 @@ def test_a_killed_worker_loses_one_task_and_is_reported(ends: Callable[[], None]
 
     found: list[int] = []
     with pytest.raises(WorkerLost, match=rf"^worker [12] (was )?{cause}$"):
-        found.extend(processes(2).over(work, range(10), lambda: None))
+        found.extend(make_local_executor(2).map_unordered(work, range(10), lambda: None))
     assert sorted(found) == [0, 1, 2, 4, 5, 6, 7, 8, 9]
 
 
 def test_if_all_workers_are_killed_the_work_ends() -> None:
     with pytest.raises(WorkerLost, match=r"worker \d .*; worker \d "):
-        list(processes(2).over(lambda _: os._exit(1), range(10), lambda: None))
+        list(make_local_executor(2).map_unordered(lambda _: os._exit(1), range(10), lambda: None))
 
 
 def test_a_lost_task_may_be_repeated() -> None:
@@ -71,7 +71,7 @@ def test_a_lost_task_may_be_repeated() -> None:
 
     found: list[int] = []
     with pytest.raises(WorkerLost, match=r"^worker \d was killed by SIGKILL"):
-        found.extend(pool.over(work, range(6), lambda: None))
+        found.extend(pool.map_unordered(work, range(6), lambda: None))
     assert sorted(found) == [0, 1, 2, 4, 5]
     assert os.getpid() == here
 
@@ -90,7 +90,7 @@ def test_simulated_seeds_have_the_results_of_single_ones() -> None:
 
 def test_an_exception_in_a_worker_is_raised_here() -> None:
     with pytest.raises(ZeroDivisionError):
-        list(processes(2).over(lambda task: 1 // task, [1, 0, 2], lambda: None))
+        list(make_local_executor(2).map_unordered(lambda task: 1 // task, [1, 0, 2], lambda: None))
 
 
 def test_results_in_order_do_not_pile_up_behind_a_slow_task():
@@ -108,7 +108,7 @@ def test_results_in_order_do_not_pile_up_behind_a_slow_task():
 
     results = map_in_order(work, tasks(), 2, lambda: None)
     assert next(results) == (0, 0)
-    assert len(taken) <= 2 * AHEAD
+    assert len(taken) <= 2 * BACKLOG_PER_PROCESS
     assert [next(results) for _ in range(1, 20)] == [(number, -number) for number in range(1, 20)]
     with pytest.raises(ValueError, match="no more"):
         next(results)

@@ -56,9 +56,9 @@ def model(
         messages_max=0,
         bounds={"restores": restores},
         budgets={WRITES: writes, COMPACTIONS: compactions, DISCONNECTS: disconnects, SAVES: saves},
-        always=properties.always(options, leaves_out),
+        always=properties.list_invariants(options, leaves_out),
         sometimes=(properties.TOLD, properties.GOES_ON),
-        may_end=properties.everybody_watches,
+        may_end=properties.are_all_watching,
         labels=tuple(possible_labels),
         describe=describe,
     )
@@ -69,22 +69,22 @@ def describe(value: object) -> str:
     assert isinstance(value, Cluster)
     compacted = [f"compacted {value.server.compact_revision}"] if value.server.compact_revision > 0 else []
     saved = [] if value.saved is None else [f"backup of {value.saved.made.revision}"]
-    contents = _spoken(value.made.at(value.made.revision).values())
+    contents = _describe_records(value.made.at(value.made.revision).values())
     store = ", ".join([f"revision {value.server.revision}", *compacted, f"has {contents}", *saved])
-    return "; ".join([store, *(_of_client(value, number, client) for number, client in enumerate(value.clients))])
+    return "; ".join([store, *(_describe_client(value, number, client) for number, client in enumerate(value.clients))])
 
 
-def _of_client(cluster: Cluster, number: int, client: Client) -> str:
+def _describe_client(cluster: Cluster, number: int, client: Client) -> str:
     if not client.has_list:
         return f"client {number} has no list"
-    text = f"client {number} knows {client.position}, believes {_spoken(client.believes)}"
-    stream = cluster.stream(number)
+    text = f"client {number} knows {client.position}, believes {_describe_records(client.believes)}"
+    stream = cluster.find_stream(number)
     if stream is not None:
         text += f", watches from {stream.watchers[0].watch.start_revision}"
-        if not cluster.watches(number):
+        if not cluster.is_watching(number):
             text += ", which has been compacted"
     return text
 
 
-def _spoken(records: Iterable[KeyValue]) -> str:
+def _describe_records(records: Iterable[KeyValue]) -> str:
     return " and ".join(f"{record.key.decode()} = {record.value.decode()}" for record in records) or "nothing"

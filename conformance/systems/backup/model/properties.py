@@ -19,12 +19,12 @@ from kubeproof.impl.store import Options, Server
 from kubeproof.impl.store.watch_state import Queued
 
 
-def never_falls(state: Local) -> bool:
+def is_revision_monotone(state: Local) -> bool:
     """No store has returned a later revision than the present one."""
     return not isinstance(state, Cluster) or state.server.revision >= state.last_revision
 
 
-def never_repeat(state: Local) -> bool:
+def are_revisions_unique(state: Local) -> bool:
     """No revision belongs to two changes, even if one of them is lost."""
     if not isinstance(state, Cluster):
         return True
@@ -32,38 +32,40 @@ def never_repeat(state: Local) -> bool:
     return len({change.revision for change in written}) == len(written)
 
 
-def are_told(state: Local) -> bool:
+def have_all_relisted(state: Local) -> bool:
     """Every open watch continues from a list of the present store."""
-    return all(client.restores == cluster.restores for cluster, client in watching(state))
+    return all(client.restores == cluster.restores for cluster, client in find_watching(state))
 
 
-def skip_nothing(state: Local) -> bool:
+def have_skipped_nothing(state: Local) -> bool:
     """A watching client has received every change between its list and its position."""
     return all(
-        {change.record for change in since_list(cluster, client)} <= set(client.seen) for cluster, client in watching(state)
+        {change.record for change in find_changes_since_list(cluster, client)} <= set(client.seen)
+        for cluster, client in find_watching(state)
     )
 
 
-def know_nothing_lost(state: Local) -> bool:
+def have_no_lost_writes(state: Local) -> bool:
     """A watching client has received nothing but the changes between its list and its position."""
     return all(
-        set(client.seen) <= {change.record for change in since_list(cluster, client)} for cluster, client in watching(state)
+        set(client.seen) <= {change.record for change in find_changes_since_list(cluster, client)}
+        for cluster, client in find_watching(state)
     )
 
 
-def believe_what_is_there(state: Local) -> bool:
+def are_caches_correct(state: Local) -> bool:
     """A watching client's view equals the contents of the store at the client's position."""
-    return all(client.believes == tuple(cluster.made.at(client.position).values()) for cluster, client in watching(state))
+    return all(client.believes == tuple(cluster.made.at(client.position).values()) for cluster, client in find_watching(state))
 
 
-def refused_only_if_compacted(state: Local) -> bool:
+def is_canceled_only_if_compacted(state: Local) -> bool:
     """A watch is canceled as compacted only if the store is compacted beyond the client's next revision."""
-    return all(client.position + 1 < cluster.server.compact_revision for cluster, client in refused(state))
+    return all(client.position + 1 < cluster.server.compact_revision for cluster, client in find_canceled(state))
 
 
-def everybody_watches(state: Local) -> bool:
+def are_all_watching(state: Local) -> bool:
     """When no more events are possible, every client has an open watch."""
-    return len(list(watching(state))) == len(_clients(state))
+    return len(list(find_watching(state))) == len(_get_clients(state))
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +74,7 @@ class ReadBack:
 
     options: Options
 
-    def reads(self, state: Local) -> bool:
+    def are_reads_correct(self, state: Local) -> bool:
         """At every readable revision the store returns what was written, or what its backup contained."""
         if not isinstance(state, Cluster):
             return True
@@ -81,49 +83,53 @@ class ReadBack:
         return all(store.range(b"\x00", b"", revision).kvs == list(state.made.at(revision).values()) for revision in readable)
 
 
-def watching(state: Local) -> Iterator[tuple[Cluster, Client]]:
+def find_watching(state: Local) -> Iterator[tuple[Cluster, Client]]:
     """Yield the clients that have an open watch."""
     if isinstance(state, Cluster):
-        yield from ((state, client) for number, client in enumerate(state.clients) if state.watches(number))
+        yield from ((state, client) for number, client in enumerate(state.clients) if state.is_watching(number))
 
 
-def refused(state: Local) -> Iterator[tuple[Cluster, Client]]:
+def find_canceled(state: Local) -> Iterator[tuple[Cluster, Client]]:
     """Yield the clients whose stream holds a cancellation because of a compaction."""
     if isinstance(state, Cluster):
         for number, client in enumerate(state.clients):
-            stream = state.stream(number)
+            stream = state.find_stream(number)
             if stream is not None and any(
                 isinstance(response, Queued) and response.compact_revision for response in stream.waiting
             ):
                 yield state, client
 
 
-def since_list(cluster: Cluster, client: Client) -> list[Change]:
+def find_changes_since_list(cluster: Cluster, client: Client) -> list[Change]:
     """Return the changes between a client's list and its position."""
     return [change for change in cluster.made.changes if client.listed_at < change.revision[0] <= client.position]
 
 
-def _clients(state: Local) -> tuple[Client, ...]:
+def _get_clients(state: Local) -> tuple[Client, ...]:
     return state.clients if isinstance(state, Cluster) else ()
 
 
-def always(options: Options, leaves_out: Collection[str] = ()) -> tuple[Property, ...]:
+def list_invariants(options: Options, leaves_out: Collection[str] = ()) -> tuple[Property, ...]:
     """Return all invariants except those in `leaves_out`. Raises InvalidInput for an unknown name."""
     properties = (
-        Property("revision_never_falls", "The revision never falls, across restores.", never_falls),
-        Property("revisions_never_repeat", "A revision belongs to one write, across restores.", never_repeat),
-        Property("watchers_are_told", "No watch continues from a list made before a restore.", are_told),
+        Property("revision_never_falls", "The revision never falls, across restores.", is_revision_monotone),
+        Property("revisions_never_repeat", "A revision belongs to one write, across restores.", are_revisions_unique),
+        Property("watchers_are_told", "No watch continues from a list made before a restore.", have_all_relisted),
         Property(
             "watchers_know_nothing_lost",
             "Everything that a watching client has received is in the store's history.",
-            know_nothing_lost,
+            have_no_lost_writes,
         ),
-        Property("watchers_skip_nothing", "A watching client has received every write up to its position.", skip_nothing),
+        Property("watchers_skip_nothing", "A watching client has received every write up to its position.", have_skipped_nothing),
         Property(
-            "watchers_believe_what_is_there", "A watching client's view equals the contents of the store.", believe_what_is_there
+            "watchers_believe_what_is_there", "A watching client's view equals the contents of the store.", are_caches_correct
         ),
-        Property("refused_only_if_compacted", "Only a client behind a compaction has to list again.", refused_only_if_compacted),
-        Property("reads_what_was_written", "A restored store has the contents of its backup.", ReadBack(options).reads),
+        Property(
+            "refused_only_if_compacted", "Only a client behind a compaction has to list again.", is_canceled_only_if_compacted
+        ),
+        Property(
+            "reads_what_was_written", "A restored store has the contents of its backup.", ReadBack(options).are_reads_correct
+        ),
     )
     if unknown := sorted(set(leaves_out) - {invariant.id for invariant in properties}):
         known = ", ".join(invariant.id for invariant in properties)
@@ -133,13 +139,13 @@ def always(options: Options, leaves_out: Collection[str] = ()) -> tuple[Property
 
 def is_refused_after_restore(state: Local) -> bool:
     """A client with a list of a lost store has to list again."""
-    return any(client.restores < cluster.restores and client.position > 0 for cluster, client in refused(state))
+    return any(client.restores < cluster.restores and client.position > 0 for cluster, client in find_canceled(state))
 
 
-def goes_on(state: Local) -> bool:
+def has_resumed_after_restore(state: Local) -> bool:
     """A client has listed after a restore that lost writes, and has received later writes."""
-    return any(client.seen and client.restores and cluster.lost for cluster, client in watching(state))
+    return any(client.seen and client.restores and cluster.lost for cluster, client in find_watching(state))
 
 
 TOLD = Property("told_after_restore", "A client with a list of a lost store has to list again.", is_refused_after_restore)
-GOES_ON = Property("goes_on_after_restore", "A client has listed again and receives later writes.", goes_on)
+GOES_ON = Property("goes_on_after_restore", "A client has listed again and receives later writes.", has_resumed_after_restore)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.store.model.history import Change, History, contents
+from kubeproof.conformance.systems.store.model.history import Change, History, compute_contents
 from kubeproof.impl.etcd.backup import Snapshot
 from kubeproof.impl.store import KeyValue, ServerState
 from kubeproof.impl.store.watch_group import Group
@@ -37,7 +37,7 @@ class Client(NamedTuple):
     def believes(self) -> tuple[KeyValue, ...]:
         """The contents of the store as the client sees them."""
         changes = [Change((record.mod_revision, 0), record) for record in (*self.listed, *self.seen)]
-        return tuple(contents(changes).values())
+        return tuple(compute_contents(changes).values())
 
 
 class Saved(NamedTuple):
@@ -59,11 +59,11 @@ class Cluster(NamedTuple):
     saved: Saved | None = None
     restores: int = 0
 
-    def stream(self, client: int) -> StreamState | None:
+    def find_stream(self, client: int) -> StreamState | None:
         """Return the client's stream, which has one watch, or None."""
         return next((open_stream for open_stream in self.server.watches if open_stream.id == client), None)
 
-    def watches(self, client: int) -> bool:
+    def is_watching(self, client: int) -> bool:
         """Return whether the client has an open watch."""
-        stream = self.stream(client)
+        stream = self.find_stream(client)
         return stream is not None and stream.watchers[0].group is not Group.COMPACTED

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from kubeproof.conformance.explore.system import Event, Local, Message, Step
 from kubeproof.conformance.systems.backup.model import labels
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster, Saved
-from kubeproof.conformance.systems.store.model.history import Change, extended
-from kubeproof.conformance.systems.store.model.menu import KEYS, compactions
+from kubeproof.conformance.systems.store.model.history import Change, extend_history
+from kubeproof.conformance.systems.store.model.menu import KEYS, generate_compactions
 from kubeproof.impl.etcd import backup
 from kubeproof.impl.store import Backend, Committed, Options, Server
 from kubeproof.impl.store.compaction import remove_batch
@@ -71,15 +71,15 @@ class BackupSystem:
 
     def events(self, _component: int, state: Local) -> Iterator[Event]:
         """Yield the enabled events."""
-        cluster = _cluster(state)
-        yield from (Event(WRITE, request, WRITES) for request in self._writes(cluster))
-        yield from (Event(COMPACT, request, COMPACTIONS) for request in compactions(cluster.made))
+        cluster = _cast_cluster(state)
+        yield from (Event(WRITE, request, WRITES) for request in self._generate_writes(cluster))
+        yield from (Event(COMPACT, request, COMPACTIONS) for request in generate_compactions(cluster.made))
         if cluster.restores < self.restores and (self.saves_empty or cluster.made.changes):
             yield Event(SAVE, None, SAVES)
         if cluster.saved is not None:
             yield Event(RESTORE)
         for number, client in enumerate(cluster.clients):
-            stream = cluster.stream(number)
+            stream = cluster.find_stream(number)
             if stream is not None:
                 yield Event(DISCONNECT, number, DISCONNECTS)
                 if stream.waiting:
@@ -89,7 +89,7 @@ class BackupSystem:
 
     def step(self, _component: int, state: Local, event: Event) -> Step:
         """Apply an event."""
-        cluster = _cluster(state)
+        cluster = _cast_cluster(state)
         server = Server.restore(self.options, cluster.server, NOW_MS)
         if event.name == SAVE:
             return self._save(cluster, server)
@@ -99,7 +99,7 @@ class BackupSystem:
             assert isinstance(event.argument, PutRequest | DeleteRangeRequest | CompactionRequest)
             return self._write(cluster, server, event.argument)
         assert isinstance(event.argument, int)
-        return _OF_CLIENTS[event.name](cluster, server, event.argument)
+        return _CLIENT_HANDLERS[event.name](cluster, server, event.argument)
 
     def receive(self, _component: int, _state: Local, _message: Message) -> Step | None:
         """There are no messages."""
@@ -107,7 +107,7 @@ class BackupSystem:
 
     # ---- the store
 
-    def _writes(self, cluster: Cluster) -> Iterator[Request]:
+    def _generate_writes(self, cluster: Cluster) -> Iterator[Request]:
         """Yield the possible writes. Each value is written only once, so that a lost write differs from its successor."""
         now = cluster.made.at(cluster.made.revision)
         count = len(cluster.made.changes) + len(cluster.lost) + 1
@@ -119,29 +119,29 @@ class BackupSystem:
     def _write(self, cluster: Cluster, server: Server, request: Request) -> Step:
         server.answer(request, NOW_MS)
         label = labels.COMPACTED if isinstance(request, CompactionRequest) else labels.WROTE
-        return Step(_with(cluster, server)._replace(made=extended(cluster.made, request)), labels=(label,))
+        return Step(_export(cluster, server)._replace(made=extend_history(cluster.made, request)), labels=(label,))
 
     def _save(self, cluster: Cluster, server: Server) -> Step:
         saved = Saved(backup.save(server.backend), cluster.made)
-        return Step(_with(cluster, server)._replace(saved=saved), labels=(labels.SAVED,))
+        return Step(_export(cluster, server)._replace(saved=saved), labels=(labels.SAVED,))
 
     def _restore(self, cluster: Cluster) -> Step:
         """Restore the backup. All streams end, and writes since the backup are lost."""
         assert cluster.saved is not None
-        server = Server.alone(self.options, Backend(self.options.batch_limit, self._restored(cluster.saved)))
+        server = Server.alone(self.options, Backend(self.options.batch_limit, self._restore_backend(cluster.saved)))
         while remove_batch(server.store):
             pass
         made = cluster.saved.made
-        lost = sorted({*cluster.lost, *cluster.made.changes} - set(made.changes), key=_place)
+        lost = sorted({*cluster.lost, *cluster.made.changes} - set(made.changes), key=_make_sort_key)
         compacted = max(made.compact_revision, server.store.compact_revision)
-        new = _with(cluster, server)._replace(
+        new = _export(cluster, server)._replace(
             made=made._replace(revision=server.store.revision, compact_revision=compacted),
             lost=tuple(lost),
             restores=cluster.restores + 1,
         )
         return Step(new, labels=(labels.RESTORED, labels.WRITES_LOST) if lost else (labels.RESTORED,))
 
-    def _restored(self, saved: Saved) -> Committed:
+    def _restore_backend(self, saved: Saved) -> Committed:
         """Return the restored backend. etcdutl rejects a bump without the mark, so such a bump is written directly."""
         marked = self.bump if self.marks else 0
         cluster = {NAME: (PEER_URL,)}
@@ -159,7 +159,7 @@ def _list(cluster: Cluster, server: Server, number: int) -> Step:
     assert response.header is not None
     revision = response.header.revision
     client = Client(revision, cluster.restores, response.kvs, (), revision)
-    return Step(_with(cluster, server, number, client), labels=(labels.LISTED,))
+    return Step(_export(cluster, server, number, client), labels=(labels.LISTED,))
 
 
 def _watch(cluster: Cluster, server: Server, number: int) -> Step:
@@ -171,7 +171,7 @@ def _watch(cluster: Cluster, server: Server, number: int) -> Step:
     hub.send(number)
     hub.sync_unsynced()
     past = start <= cluster.server.revision
-    return Step(_with(cluster, server), labels=(labels.RESUMES if past else labels.WATCHES,))
+    return Step(_export(cluster, server), labels=(labels.RESUMES if past else labels.WATCHES,))
 
 
 def _deliver(cluster: Cluster, server: Server, number: int) -> Step:
@@ -179,22 +179,22 @@ def _deliver(cluster: Cluster, server: Server, number: int) -> Step:
     [response] = server.watches.send(number)
     if response.canceled:
         server.watches.close_stream(number)
-        return Step(_with(cluster, server, number, Client()), labels=(labels.TOLD_COMPACTED,))
+        return Step(_export(cluster, server, number, Client()), labels=(labels.TOLD_COMPACTED,))
     client = cluster.clients[number]
     received = tuple(event.kv for event in response.events)
     updated = client._replace(seen=(*client.seen, *received), position=received[-1].mod_revision)
-    return Step(_with(cluster, server, number, updated), labels=(labels.RECEIVED,))
+    return Step(_export(cluster, server, number, updated), labels=(labels.RECEIVED,))
 
 
 def _disconnect(cluster: Cluster, server: Server, number: int) -> Step:
     server.watches.close_stream(number)
-    return Step(_with(cluster, server), labels=(labels.DISCONNECTED,))
+    return Step(_export(cluster, server), labels=(labels.DISCONNECTED,))
 
 
-_OF_CLIENTS = {LIST: _list, WATCH: _watch, DELIVER: _deliver, DISCONNECT: _disconnect}
+_CLIENT_HANDLERS = {LIST: _list, WATCH: _watch, DELIVER: _deliver, DISCONNECT: _disconnect}
 
 
-def _with(cluster: Cluster, server: Server, number: int = 0, client: Client | None = None) -> Cluster:
+def _export(cluster: Cluster, server: Server, number: int = 0, client: Client | None = None) -> Cluster:
     """Commit the server's writes, and return the cluster with its state and, if given, the new state of a client."""
     server.backend.commit()
     clients = cluster.clients
@@ -205,10 +205,10 @@ def _with(cluster: Cluster, server: Server, number: int = 0, client: Client | No
     )
 
 
-def _place(change: Change) -> tuple[object, ...]:
+def _make_sort_key(change: Change) -> tuple[object, ...]:
     return change.revision, change.record.key, change.record.value
 
 
-def _cluster(state: Local) -> Cluster:
+def _cast_cluster(state: Local) -> Cluster:
     assert isinstance(state, Cluster)
     return state

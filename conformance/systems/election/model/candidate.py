@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.systems.election.model import versions
-from kubeproof.conformance.systems.election.model.labels import elector_labels
+from kubeproof.conformance.systems.election.model.labels import label_elector_step
 from kubeproof.impl.election import Answer, Elector, ElectorState, Phase, Request, Signal, Tick, Verb, works
 from kubeproof.impl.election.clock import Timer, timers
 
@@ -30,7 +30,7 @@ SERVE = {verb: Event(f"lease_{verb.value}") for verb in Verb}
 """The API server takes the request in flight."""
 SERVE_LATE = "lease_update_late"
 """The API server processes a request that its sender has abandoned."""
-ANSWER = Event("elector_answer")
+RESPONSE = Event("elector_answer")
 PAUSE = Event("process_pause", costs=PAUSES)
 RESUME = Event("process_resume")
 WRITE = Event("work_write")
@@ -107,7 +107,7 @@ class CandidateComponent:
             return
         yield from (event for event in (*SIGNALS.values(), PAUSE) if event not in self.without)
         if state.answer is not None:
-            yield ANSWER
+            yield RESPONSE
         if self.resource is not None and works(state.elector):
             yield WRITE
 
@@ -115,12 +115,12 @@ class CandidateComponent:
         """Apply one of these events, or this candidate's part of a tick."""
         elector = state.elector
         if event in (TICK, SKIP):
-            return self._time_passes(state, ticks=event == TICK)
-        if event == ANSWER:
+            return self._pass_time(state, ticks=event == TICK)
+        if event == RESPONSE:
             assert state.answer is not None
-            return self._happens(state, state.answer)
+            return self._step_elector(state, state.answer)
         if event == PAUSE:
-            return Step(state._replace(paused=True)) if self._runs(elector) else None
+            return Step(state._replace(paused=True)) if self._is_running(elector) else None
         if event == RESUME:
             return Step(state._replace(paused=False))
         if event == WRITE:
@@ -132,7 +132,7 @@ class CandidateComponent:
             return Step(without_request, (Message(self.lease, Call(event.argument, awaited=False), synchronous=True),))
         if elector.request is not None and event == SERVE[elector.request.verb]:
             return Step(state, (Message(self.lease, Call(elector.request), synchronous=True),))
-        return self._happens(state, Signal(event.name))
+        return self._step_elector(state, Signal(event.name))
 
     def receive(self, state: Candidate, body: Written | Answer) -> Step | None:
         """Take a message from the Lease. A paused candidate takes a response when it resumes."""
@@ -140,41 +140,41 @@ class CandidateComponent:
             answer = state.answer
             return Step(
                 state._replace(
-                    elector=versions.aged(state.elector),
-                    answer=None if answer is None else versions.aged_answer(answer, state.elector.observed_version),
-                    late=versions.can_still_be_applied(state.late),
+                    elector=versions.age_state(state.elector),
+                    answer=None if answer is None else versions.age_response(answer, state.elector.observed_version),
+                    late=versions.select_unconditional(state.late),
                 )
             )
-        return Step(state._replace(answer=body)) if self.latency or state.paused else self._happens(state, body)
+        return Step(state._replace(answer=body)) if self.latency or state.paused else self._step_elector(state, body)
 
-    def slack(self, state: Candidate) -> int | None:
+    def compute_slack(self, state: Candidate) -> int | None:
         """Return how many ticks may pass until a timer is due or the guarded work must have returned. None means any number."""
         bounds = [] if (left := self.elector.slack(state.elector)) is None else [left]
-        if _drains(state.elector):
+        if _is_draining(state.elector):
             bounds.append(self.drain - state.drained)
         return min(bounds, default=None)
 
-    def timers(self, state: Candidate) -> Iterator[Timer]:
+    def generate_timers(self, state: Candidate) -> Iterator[Timer]:
         """Return the timers that run: the elector's, and that of guarded work whose context has ended."""
         yield from timers(self.elector.options, state.elector)
-        if self.drain and _drains(state.elector):
+        if self.drain and _is_draining(state.elector):
             yield Timer("drained", (self.drain,))
 
-    def _runs(self, elector: ElectorState) -> bool:
+    def _is_running(self, elector: ElectorState) -> bool:
         return elector.phase not in (Phase.IDLE, Phase.STOPPED) or works(elector)
 
-    def _time_passes(self, state: Candidate, *, ticks: bool) -> Step | None:
+    def _pass_time(self, state: Candidate, *, ticks: bool) -> Step | None:
         # A timer that is due must fire before time goes on, unless the process is paused.
-        if not state.paused and self.slack(state) == 0:
+        if not state.paused and self.compute_slack(state) == 0:
             return None
         if not ticks:
-            return None if state.credit else Step(self._canonical(state._replace(credit=self.slow_clocks - 1)))
+            return None if state.credit else Step(self._canonicalize(state._replace(credit=self.slow_clocks - 1)))
         ticked = self.elector.step(state.elector, Tick(1))
         assert ticked is not None
         drained = min(state.drained + 1, self.drain)
-        return Step(self._canonical(state._replace(elector=ticked[0], drained=drained, credit=max(0, state.credit - 1))))
+        return Step(self._canonicalize(state._replace(elector=ticked[0], drained=drained, credit=max(0, state.credit - 1))))
 
-    def _happens(self, state: Candidate, event: Signal | Answer) -> Step | None:
+    def _step_elector(self, state: Candidate, event: Signal | Answer) -> Step | None:
         """Let the elector take a step, and keep track of a request that it abandons."""
         before = state.elector
         stepped = self.elector.step(before, event)
@@ -189,31 +189,31 @@ class CandidateComponent:
             response = None
         elif isinstance(event, Answer):
             response = None
-        left = event is not Signal.CRASH and self._leaves(before, elector)
+        left = event is not Signal.CRASH and self._is_leaving_without_release(before, elector)
         reached = Candidate(elector, response, late, state.drained, state.credit, left=left)
-        return Step(self._canonical(reached), labels=tuple(elector_labels(before, event, elector)))
+        return Step(self._canonicalize(reached), labels=tuple(label_elector_step(before, event, elector)))
 
     def _can_be_applied(self, request: Request) -> bool:
         """Return whether a request that was abandoned before the API server processed it may still change the Lease."""
         stale = self.relative and request.resource_version == versions.STALE
         return self.latency and request.verb is not Verb.GET and not stale
 
-    def _leaves(self, before: ElectorState, after: ElectorState) -> bool:
+    def _is_leaving_without_release(self, before: ElectorState, after: ElectorState) -> bool:
         """Return whether Run returns in this step without trying to release the Lease."""
         if not self.elector.options.release_on_cancel or after.phase is not Phase.STOPPED or not self.elector.is_leader(before):
             return False
         return before.phase in (Phase.RENEW, Phase.RENEW_RETRY, Phase.RENEW_WAIT, Phase.DRAIN)
 
-    def _canonical(self, state: Candidate) -> Candidate:
-        elector = versions.canonical(state.elector)
+    def _canonicalize(self, state: Candidate) -> Candidate:
+        elector = versions.canonicalize(state.elector)
         if self.relative:
-            elector = versions.settled(elector)
+            elector = versions.merge_stale_versions(elector)
         return state._replace(
             elector=elector,
-            drained=state.drained if _drains(elector) else 0,
-            credit=state.credit if self._runs(elector) else 0,
+            drained=state.drained if _is_draining(elector) else 0,
+            credit=state.credit if self._is_running(elector) else 0,
         )
 
 
-def _drains(elector: ElectorState) -> bool:
+def _is_draining(elector: ElectorState) -> bool:
     return elector.working and not elector.guarded

@@ -35,25 +35,25 @@ class Describe:
 
     def __call__(self, value: object) -> str:
         if isinstance(value, Candidate):
-            return self._candidate(value)
+            return self._describe_candidate(value)
         if isinstance(value, Lease):
             stored = value.stored
             robbed = ", taken from its holder" if value.robbed else ""
-            return "no lease" if stored.record is None else self._lease(stored.resource_version, stored.record) + robbed
+            return "no lease" if stored.record is None else self._describe_lease(stored.resource_version, stored.record) + robbed
         if isinstance(value, Resource):
             late = ", then by a former leader" if value.disordered else ""
             return f"written with token {value.fence.highest_token}{late}"
         if isinstance(value, Call):
-            return _request(value.request) + ("" if value.awaited else ", abandoned")
+            return _describe_request(value.request) + ("" if value.awaited else ", abandoned")
         if isinstance(value, Answer):
             return f"{value.outcome.value} to {value.identity}"
         if isinstance(value, Write):
             return f"write with token {value.token}"
         return "the lease was written"
 
-    def _candidate(self, state: Candidate) -> str:
+    def _describe_candidate(self, state: Candidate) -> str:
         elector = state.elector
-        parts = [_PHASES[elector.phase] + _timers(elector)]
+        parts = [_PHASES[elector.phase] + _describe_timer(elector)]
         if elector.gated:
             parts.insert(0, "is active behind a closed gate")
         elif elector.guarded:
@@ -65,19 +65,19 @@ class Describe:
         if elector.request is not None:
             parts.append(f"{elector.request.verb.value} {'in flight' if state.answer is None else 'processed'}")
         if elector.observed_record.lease_duration:
-            lease = self._lease(elector.resource_version, elector.observed_record)
+            lease = self._describe_lease(elector.resource_version, elector.observed_record)
             parts.append(f"remembers {lease}, age {elector.observed_age}")
-        parts += [f"abandoned: {request}" for request in sorted(map(_request, state.late))]
+        parts += [f"abandoned: {request}" for request in sorted(map(_describe_request, state.late))]
         return ", ".join(parts)
 
-    def _lease(self, version: int, record: LeaderElectionRecord) -> str:
+    def _describe_lease(self, version: int, record: LeaderElectionRecord) -> str:
         holder = record.holder_identity or "nobody"
         if self.relative:
             return f"{'' if version == CURRENT else 'old '}lease of {holder}"
         return f"lease v{version} of {holder}"
 
 
-def _timers(elector: ElectorState) -> str:
+def _describe_timer(elector: ElectorState) -> str:
     if elector.phase in (Phase.ACQUIRE_WAIT, Phase.RENEW_WAIT, Phase.RECOVER_WAIT):
         return f" ({elector.waited} ago)"
     if elector.phase in (Phase.RENEW, Phase.RENEW_RETRY, Phase.RECOVER, Phase.RELEASE):
@@ -85,6 +85,6 @@ def _timers(elector: ElectorState) -> str:
     return ""
 
 
-def _request(request: Request) -> str:
+def _describe_request(request: Request) -> str:
     record = "" if request.record is None else f" to {request.record.holder_identity or 'nobody'}"
     return f"{request.verb.value}{record} by {request.identity}"

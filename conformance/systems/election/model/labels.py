@@ -47,7 +47,7 @@ FENCED_OFF = "fenced off"
 RESOURCE_LABELS = (WRITTEN, FENCED_OFF)
 
 
-def elector_labels(before: ElectorState, event: Signal | Answer, after: ElectorState) -> Iterator[str]:
+def label_elector_step(before: ElectorState, event: Signal | Answer, after: ElectorState) -> Iterator[str]:
     """Return the labels of an elector's step."""
     if isinstance(event, Signal):
         yield SIGNAL_LABELS[event]
@@ -71,7 +71,7 @@ def elector_labels(before: ElectorState, event: Signal | Answer, after: ElectorS
         yield RELEASED
 
 
-def lease_label(old: LeaderElectionRecord | None, request: Request, outcome: Outcome) -> str:
+def label_lease_step(old: LeaderElectionRecord | None, request: Request, outcome: Outcome) -> str:
     """Return the label of a request that the Lease has served."""
     if request.verb is Verb.GET:
         return READ

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Message, Step
 from kubeproof.conformance.systems.election.model.candidate import Call, Write, Written
-from kubeproof.conformance.systems.election.model.labels import FENCED_OFF, WRITTEN, lease_label
-from kubeproof.conformance.systems.election.model.versions import CURRENT, uncounted
+from kubeproof.conformance.systems.election.model.labels import FENCED_OFF, WRITTEN, label_lease_step
+from kubeproof.conformance.systems.election.model.versions import CURRENT, reset_transitions
 from kubeproof.impl.election import (
     NO_LEASE,
     Bugs,
@@ -60,35 +60,35 @@ class LeaseComponent:
         if request.verb is not Verb.GET and response.outcome is Outcome.OK:
             if 0 < self.writes < stored.resource_version:
                 return Step(state, beyond="writes")
-            stored = self._canonical(stored)
+            stored = self._canonicalize(stored)
             response = response._replace(record=stored.record, resource_version=stored.resource_version)
             if not self.writes:
                 sends = tuple(Message(candidate, Written(), synchronous=True) for candidate in range(self.candidates))
             old = before.record or EMPTY_RECORD
-            robbed = state.robbed or _robs(old, request)
-            miscounted = state.miscounted or _miscounts(old, request)
-            state = Lease(stored, _takes_over(old, request), robbed, miscounted)
+            robbed = state.robbed or _is_foreign_release(old, request)
+            miscounted = state.miscounted or _is_miscounted(old, request)
+            state = Lease(stored, _is_takeover(old, request), robbed, miscounted)
         if call.awaited:
             sends += (Message(caller, response, synchronous=True),)
-        return Step(state, sends, (lease_label(before.record, request, response.outcome),))
+        return Step(state, sends, (label_lease_step(before.record, request, response.outcome),))
 
-    def _canonical(self, stored: LeaseState) -> LeaseState:
+    def _canonicalize(self, stored: LeaseState) -> LeaseState:
         assert stored.record is not None
-        return LeaseState(uncounted(stored.record), stored.resource_version if self.writes else CURRENT)
+        return LeaseState(reset_transitions(stored.record), stored.resource_version if self.writes else CURRENT)
 
 
-def _takes_over(old: LeaderElectionRecord, request: Request) -> bool:
+def _is_takeover(old: LeaderElectionRecord, request: Request) -> bool:
     assert request.record is not None
     holder = request.record.holder_identity
     return NO_IDENTITY not in (old.holder_identity, holder) and old.holder_identity != holder
 
 
-def _robs(old: LeaderElectionRecord, request: Request) -> bool:
+def _is_foreign_release(old: LeaderElectionRecord, request: Request) -> bool:
     assert request.record is not None
     return request.record.holder_identity == NO_IDENTITY and old.holder_identity not in (NO_IDENTITY, request.identity)
 
 
-def _miscounts(old: LeaderElectionRecord, request: Request) -> bool:
+def _is_miscounted(old: LeaderElectionRecord, request: Request) -> bool:
     """Return whether a write changes `leader_transitions` wrongly. A creation, a renewal and a release are no transitions.
 
     An update without a version is exempt, since its sender cannot know which record it replaces.

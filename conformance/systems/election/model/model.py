@@ -13,7 +13,7 @@ from fractions import Fraction
 from itertools import product
 from typing import Any, TypeVar
 
-from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Step, Symmetry, budgets_of
+from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Step, Symmetry, list_budget_names
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.model import properties
@@ -43,7 +43,7 @@ from kubeproof.conformance.systems.election.model.labels import (
 )
 from kubeproof.conformance.systems.election.model.lease import Lease, LeaseComponent, Resource, ResourceComponent
 from kubeproof.conformance.systems.election.model.renaming import IDENTITIES, rename
-from kubeproof.conformance.systems.election.model.zones import by_zones
+from kubeproof.conformance.systems.election.model.zones import build_zone_model
 from kubeproof.impl.election import KNOWN_BUGS, Answer, Bugs, Elector, Options, Signal
 from kubeproof.impl.election.clock import Timer
 
@@ -97,7 +97,7 @@ class Election:
     def timers(self, component: int, state: Local) -> Iterator[Timer]:
         """Return the timers that run in a component."""
         if isinstance(state, Candidate):
-            yield from self.candidates[component].timers(state)
+            yield from self.candidates[component].generate_timers(state)
 
 
 def model(
@@ -157,7 +157,7 @@ def model(
     The other options are those of the elector (impl.election.Options). No elector can guarantee a single leader if processes
     pause, so that is not checked with `pauses`. Raises InvalidInput for options that contradict each other.
     """
-    injected = _bugs(bugs)
+    injected = _inject_bugs(bugs)
     keeps_wall_clocks = injected.expiry_by_renew_time or injected.first_observation_by_renew_time
     problems = (
         (not 1 <= candidates <= len(IDENTITIES), f"candidates: expected 1 to {len(IDENTITIES)}, got {candidates}"),
@@ -195,11 +195,13 @@ def model(
         "bugs": injected,
     }
     budgets: dict[str, int | None] = {CRASHES: crashes, CANCELS: cancels, FAILURES: failures, PAUSES: pauses}
-    without = {event for event in (*SIGNALS.values(), PAUSE) if not all(budgets[budget] for budget in budgets_of(event.costs))}
+    without = {
+        event for event in (*SIGNALS.values(), PAUSE) if not all(budgets[budget] for budget in list_budget_names(event.costs))
+    }
     if not drain:
         without.add(SIGNALS[Signal.WORK_RETURNED])
-    all_but_last = _options(settings, lease_duration, renew_deadline, validated=validated_timing)
-    last = _options(
+    all_but_last = _build_options(settings, lease_duration, renew_deadline, validated=validated_timing)
+    last = _build_options(
         settings, last_lease_duration or lease_duration, last_renew_deadline or renew_deadline, validated=validated_timing
     )
     components = tuple(
@@ -239,11 +241,11 @@ def model(
         tuple(names),
         messages_max=0,
         budgets=budgets,
-        joint_events=tuple(_time_passes(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None)),
+        joint_events=tuple(_generate_ticks(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None)),
         time_budget=TICKS,
         symmetry=Symmetry(tuple(range(candidates)), rename) if symmetry else None,
         always=tuple(
-            _wanted(
+            _select(
                 (properties.ONE_GUARDED_LEADER, not pauses),
                 (properties.ONE_WORKING_LEADER, not pauses and drain),
                 (properties.RELEASE_ONLY_OWN, not any_release),
@@ -253,7 +255,7 @@ def model(
             )
         ),
         sometimes=tuple(
-            _wanted(
+            _select(
                 (properties.A_LEADER, True),
                 (properties.A_FAILOVER, candidates > 1),
                 (properties.A_RELEASE, release_on_cancel),
@@ -270,14 +272,14 @@ def model(
     longest = max(lease_duration, request_timeout, drain, recovery_deadline, last_lease_duration, last_renew_deadline)
     if longest <= BY_TICKS_MAX or slow_clocks or keeps_wall_clocks or recovery or progress:
         return by_ticks
-    return by_zones(by_ticks, election.timers)
+    return build_zone_model(by_ticks, election.timers)
 
 
 DURATIONS = ("lease_duration", "renew_deadline", "retry_period", "request_timeout", "drain", "recovery_deadline")
 vars(model)["sizes_max"] = dict.fromkeys((*DURATIONS, "last_lease_duration", "last_renew_deadline"), DURATION_MAX)
 
 
-def _options(settings: Mapping[str, Any], lease_duration: int, renew_deadline: int, *, validated: bool) -> Options:
+def _build_options(settings: Mapping[str, Any], lease_duration: int, renew_deadline: int, *, validated: bool) -> Options:
     """Build a candidate's options. Raises InvalidInput for those that NewLeaderElector rejects."""
     try:
         options = Options(lease_duration=lease_duration, renew_deadline=renew_deadline, **settings)
@@ -288,11 +290,11 @@ def _options(settings: Mapping[str, Any], lease_duration: int, renew_deadline: i
     return replace(options, lease_duration=max(lease_duration, options.safe_lease_duration), validated_timing=True)
 
 
-def _wanted(*choices: tuple[T, object]) -> Iterator[T]:
+def _select(*choices: tuple[T, object]) -> Iterator[T]:
     return (choice for choice, wanted in choices if wanted)
 
 
-def _time_passes(candidates: int, *, slow: bool, costs: str | None) -> Iterator[JointEvent]:
+def _generate_ticks(candidates: int, *, slow: bool, costs: str | None) -> Iterator[JointEvent]:
     """Yield the tick of all clocks and, if clocks may be slow, each tick that some but not all of them skip."""
     for parts in product((TICK, SKIP) if slow else (TICK,), repeat=candidates):
         behind = [identity for identity, part in zip(IDENTITIES, parts, strict=False) if part is SKIP]
@@ -300,6 +302,6 @@ def _time_passes(candidates: int, *, slow: bool, costs: str | None) -> Iterator[
             yield JointEvent("tick" + (f" ({', '.join(behind)} slow)" if behind else ""), parts, costs)
 
 
-def _bugs(names: Collection[str]) -> Bugs:
+def _inject_bugs(names: Collection[str]) -> Bugs:
     require_known("bugs", names, KNOWN_BUGS)
     return Bugs(**dict.fromkeys(names, True))

@@ -20,7 +20,7 @@ OTHER_STALE = 2
 CURRENT = 3
 
 
-def canonical(state: ElectorState) -> ElectorState:
+def canonicalize(state: ElectorState) -> ElectorState:
     """Return the state without the counters that grow forever and decide nothing.
 
     A response is delivered only while it is awaited, so requests need no ids. For `leader_transitions` it matters only by how
@@ -28,37 +28,37 @@ def canonical(state: ElectorState) -> ElectorState:
     """
     request = state.request
     if request is not None:
-        request = request._replace(request_id=0, record=_counted_from(state.observed_record, request.record))
+        request = request._replace(request_id=0, record=_make_transitions_relative(state.observed_record, request.record))
     return state._replace(
         request_id=0,
         request=request,
-        observed_record=uncounted(state.observed_record),
-        draft=None if state.draft is None else uncounted(state.draft),
+        observed_record=reset_transitions(state.observed_record),
+        draft=None if state.draft is None else reset_transitions(state.draft),
     )
 
 
-def _counted_from(old: LeaderElectionRecord, record: LeaderElectionRecord | None) -> LeaderElectionRecord | None:
+def _make_transitions_relative(old: LeaderElectionRecord, record: LeaderElectionRecord | None) -> LeaderElectionRecord | None:
     if record is None:
         return None
     return record._replace(leader_transitions=record.leader_transitions - old.leader_transitions)
 
 
-def uncounted(record: LeaderElectionRecord) -> LeaderElectionRecord:
+def reset_transitions(record: LeaderElectionRecord) -> LeaderElectionRecord:
     """Return the record with its transitions counted relative to itself, which is 0."""
     return record._replace(leader_transitions=0)
 
 
-def settled(state: ElectorState) -> ElectorState:
+def merge_stale_versions(state: ElectorState) -> ElectorState:
     """Make all stale versions equal, which is possible once a response has been handled."""
-    return _each_version(state, {OTHER_STALE: STALE})
+    return _replace_versions(state, {OTHER_STALE: STALE})
 
 
-def aged(state: ElectorState) -> ElectorState:
+def age_state(state: ElectorState) -> ElectorState:
     """Turn the current version into a stale one, after the Lease was written."""
-    return _each_version(state, {CURRENT: STALE})
+    return _replace_versions(state, {CURRENT: STALE})
 
 
-def _each_version(state: ElectorState, renames: Mapping[int, int]) -> ElectorState:
+def _replace_versions(state: ElectorState, renames: Mapping[int, int]) -> ElectorState:
     request = state.request
     if request is not None:
         request = request._replace(resource_version=renames.get(request.resource_version, request.resource_version))
@@ -69,13 +69,13 @@ def _each_version(state: ElectorState, renames: Mapping[int, int]) -> ElectorSta
     )
 
 
-def aged_answer(answer: Answer, observed_version: int) -> Answer:
+def age_response(answer: Answer, observed_version: int) -> Answer:
     """Turn the current version into a stale one in a response that is in flight to a candidate with this observed version."""
     if answer.resource_version != CURRENT:
         return answer
     return answer._replace(resource_version=STALE if observed_version == CURRENT else OTHER_STALE)
 
 
-def can_still_be_applied(requests: Iterable[Request]) -> frozenset[Request]:
+def select_unconditional(requests: Iterable[Request]) -> frozenset[Request]:
     """Return the abandoned requests that can succeed even after another write: updates without a version, which are a bug."""
     return frozenset(request for request in requests if request.verb is Verb.UPDATE and request.resource_version == NO_VERSION)

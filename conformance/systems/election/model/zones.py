@@ -6,7 +6,7 @@ of the real components can stand for the steps from a whole set of readings.
 
 Such a set is a zone, stored as a difference bound matrix (Bengtsson and Yi, "Timed Automata: Semantics, Algorithms and Tools",
 2004). The number of zones depends on the ratios of the durations, not on their size. Readings are whole ticks, so exactly the
-same states are reached as by counting. model.py calls `by_zones` when a duration is long.
+same states are reached as by counting. model.py calls `build_zone_model` when a duration is long.
 """
 
 from __future__ import annotations
@@ -18,7 +18,14 @@ from itertools import chain, combinations, pairwise, product
 from operator import ge
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.plain import GlobalState, Move, all_successors, first_state, parts, take
+from kubeproof.conformance.explore.plain import (
+    GlobalState,
+    Move,
+    generate_all_successors,
+    list_joint_parts,
+    make_initial_state,
+    take,
+)
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Property, Step
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.election.model.candidate import Candidate
@@ -47,7 +54,7 @@ class Clock(NamedTuple):
     end: int
 
 
-class Running(int):
+class UnchangedTimer(int):
     """Marks the value of a running timer. If the value still has this type after a step, the step has not reset the timer."""
 
 
@@ -64,7 +71,7 @@ class Span(NamedTuple):
 # ---- bounds
 
 
-def tightened(bounds: Iterable[Sequence[int]]) -> Bounds | None:
+def tighten(bounds: Iterable[Sequence[int]]) -> Bounds | None:
     """Return the same zone with the tightest bounds, None if it is empty (Floyd-Warshall)."""
     rows = [list(row) for row in bounds]
     for via, onwards in enumerate(rows):
@@ -76,23 +83,23 @@ def tightened(bounds: Iterable[Sequence[int]]) -> Bounds | None:
     return None if any(row[at] < 0 for at, row in enumerate(rows)) else tuple(map(tuple, rows))
 
 
-def within(bounds: Bounds, spans: Iterable[tuple[int, int]]) -> Bounds | None:
+def intersect(bounds: Bounds, spans: Iterable[tuple[int, int]]) -> Bounds | None:
     """Return the part of a zone in which each clock is in its span, None if it is empty."""
     rows = [list(row) for row in bounds]
     for clock, (least, greatest) in enumerate(spans, 1):
         rows[clock][0] = min(rows[clock][0], greatest)
         rows[0][clock] = min(rows[0][clock], -least)
-    return tightened(rows)
+    return tighten(rows)
 
 
-def later(bounds: Bounds, greatest: Iterable[int]) -> Bounds:
+def delay(bounds: Bounds, greatest: Iterable[int]) -> Bounds:
     """Let any time pass until a clock reads its greatest value."""
-    reached = tightened([bounds[0], *((most, *row[1:]) for most, row in zip(greatest, bounds[1:], strict=True))])
+    reached = tighten([bounds[0], *((most, *row[1:]) for most, row in zip(greatest, bounds[1:], strict=True))])
     assert reached is not None
     return reached
 
 
-def carried(bounds: Bounds, sources: Iterable[tuple[int, int]]) -> Bounds:
+def remap_clocks(bounds: Bounds, sources: Iterable[tuple[int, int]]) -> Bounds:
     """Return the bounds of new clocks. Each source is the old clock that a new one copies, and the ticks to add to it."""
     clocks = [(0, 0), *sources]
     return tuple(tuple(bounds[i][j] + plus - minus for j, minus in clocks) for i, plus in clocks)
@@ -106,14 +113,14 @@ def includes(bounds: Bounds, others: Bounds) -> bool:
 # ---- timers in a state
 
 
-def value_of(candidate: Candidate, timer: Timer) -> int:
+def get_timer_value(candidate: Candidate, timer: Timer) -> int:
     """Return the value of a timer in the candidate's state."""
     value = getattr(candidate if hasattr(candidate, timer.field) else candidate.elector, timer.field)
     assert isinstance(value, int)
     return value
 
 
-def with_value(candidate: Candidate, timer: Timer, value: Any) -> Candidate:
+def replace_timer_value(candidate: Candidate, timer: Timer, value: Any) -> Candidate:
     """Return the candidate with another value for a timer."""
     change = {timer.field: value}
     if hasattr(candidate, timer.field):
@@ -121,13 +128,13 @@ def with_value(candidate: Candidate, timer: Timer, value: Any) -> Candidate:
     return candidate._replace(elector=candidate.elector._replace(**change))
 
 
-def with_elapsed(state: GlobalState, timers: Iterable[tuple[int, Timer, int]], kind: type[int] = int) -> GlobalState:
+def replace_elapsed(state: GlobalState, timers: Iterable[tuple[int, Timer, int]], kind: type[int] = int) -> GlobalState:
     """Return the state with new values of timers, which are given as (candidate, timer, elapsed ticks)."""
     locals_ = list(state.locals)
     for number, timer, ticks in timers:
         candidate = locals_[number]
         assert isinstance(candidate, Candidate)
-        locals_[number] = with_value(candidate, timer, kind(timer.value(ticks)))
+        locals_[number] = replace_timer_value(candidate, timer, kind(timer.value(ticks)))
     return state._replace(locals=tuple(locals_))
 
 
@@ -150,7 +157,7 @@ class Zones:
 
     def initial(self) -> tuple[Zone]:
         """Return the zone of the model's first state."""
-        return (Zone(first_state(self.model), ((0,),)),)
+        return (Zone(make_initial_state(self.model), ((0,),)),)
 
     def events(self, component: int, state: Local) -> Iterable[Event]:  # noqa: ARG002 (there is one)
         """Return what may happen in a zone."""
@@ -175,36 +182,36 @@ class Zones:
         while waiting:
             zone = waiting.popleft()
             steps = self.steps[zone] = {}
-            for number, (action, after) in enumerate(self.successors(zone)):
+            for number, (action, after) in enumerate(self.generate_successors(zone)):
                 known = reached.setdefault(after.state, [])
                 is_new = not any(includes(bounds, after.bounds) for bounds in known)
                 if is_new:
                     known.append(after.bounds)
                     waiting.append(after)
                 labels = tuple(label for taken in action.taken for label in taken.step.labels)
-                steps[Event(self._name(action), number)] = Step(after if is_new else zone, labels=labels)
+                steps[Event(self._name_action(action), number)] = Step(after if is_new else zone, labels=labels)
             if len(self.steps) + len(waiting) > ZONES_MAX:
                 raise LimitReached(f"limit of {ZONES_MAX:,} zones reached")
 
-    def _name(self, action: Action) -> str:
+    def _name_action(self, action: Action) -> str:
         if any(action.name == joint.name for joint in self.model.joint_events):
             return action.name
         return f"{action.name} by {self.model.component_names[action.component]}"
 
-    def successors(self, zone: Zone) -> Iterator[tuple[Action, Zone]]:
+    def generate_successors(self, zone: Zone) -> Iterator[tuple[Action, Zone]]:
         """Return what may happen in a zone, and where it leads."""
         state, bounds = zone
-        clocks = self.clocks(state)
+        clocks = self.list_clocks(state)
         if state not in self._moves:
-            running = with_elapsed(state, ((clock.candidate, clock.timer, clock.begin) for clock in clocks), Running)
-            self._moves[state] = list(all_successors(replace(self.model, joint_events=()), running))
+            running = replace_elapsed(state, ((clock.candidate, clock.timer, clock.begin) for clock in clocks), UnchangedTimer)
+            self._moves[state] = list(generate_all_successors(replace(self.model, joint_events=()), running))
         for action, after in self._moves[state]:
-            yield from ((action, reached) for reached in self._reached(bounds, clocks, after, ticks=0))
+            yield from ((action, reached) for reached in self._split_into_zones(bounds, clocks, after, ticks=0))
         if (still := self._tick(state)) is not None:
             yield still[0], zone
-            yield from self._ticks(zone, clocks)
+            yield from self._advance_to_marks(zone, clocks)
 
-    def _ticks(self, zone: Zone, clocks: Sequence[Clock]) -> Iterator[tuple[Action, Zone]]:
+    def _advance_to_marks(self, zone: Zone, clocks: Sequence[Clock]) -> Iterator[tuple[Action, Zone]]:
         """Let time pass until one or more timers are at their next mark."""
         for due in product((False, True), repeat=len(clocks)):
             # The readings before the last tick. A due timer is one tick short of its mark, and any other at least two.
@@ -212,46 +219,46 @@ class Zones:
                 (clock.end - 1, clock.end - 1) if is_due else (clock.begin, clock.end - 2)
                 for clock, is_due in zip(clocks, due, strict=True)
             ]
-            if not any(due) or (bounds := within(zone.bounds, spans)) is None:
+            if not any(due) or (bounds := intersect(zone.bounds, spans)) is None:
                 continue
-            before = with_elapsed(
+            before = replace_elapsed(
                 zone.state, ((clock.candidate, clock.timer, least) for clock, (least, _) in zip(clocks, spans, strict=True))
             )
             ticked = self._tick(before)
             assert ticked is not None
-            yield from ((ticked[0], reached) for reached in self._reached(bounds, clocks, ticked[1], ticks=1))
+            yield from ((ticked[0], reached) for reached in self._split_into_zones(bounds, clocks, ticked[1], ticks=1))
 
     def _tick(self, state: GlobalState) -> tuple[Action, GlobalState] | None:
         if state not in self._ticked:
             (joint,) = self.model.joint_events
-            self._ticked[state] = take(self.model, state, Move(joint.name, tuple(parts(joint)), None, joint.costs))
+            self._ticked[state] = take(self.model, state, Move(joint.name, tuple(list_joint_parts(joint)), None, joint.costs))
         return self._ticked[state]
 
-    def clocks(self, state: GlobalState) -> list[Clock]:
+    def list_clocks(self, state: GlobalState) -> list[Clock]:
         """Return the timers that run in a state."""
         found = []
-        for number, timer in self._timers(state):
-            ticks = timer.elapsed(value_of(state.locals[number], timer))  # type: ignore[arg-type]
+        for number, timer in self._generate_timers(state):
+            ticks = timer.elapsed(get_timer_value(state.locals[number], timer))  # type: ignore[arg-type]
             marks = next(((begin, end) for begin, end in pairwise((0, *timer.marks)) if ticks < end), None)
             if marks is not None:
                 found.append(Clock(number, timer, *marks))
         return found
 
-    def _timers(self, state: GlobalState) -> Iterator[tuple[int, Timer]]:
+    def _generate_timers(self, state: GlobalState) -> Iterator[tuple[int, Timer]]:
         for number, local in enumerate(state.locals):
             yield from ((number, timer) for timer in self.timers(number, local))
 
-    def _reached(self, bounds: Bounds, clocks: Sequence[Clock], after: GlobalState, ticks: int) -> Iterator[Zone]:
+    def _split_into_zones(self, bounds: Bounds, clocks: Sequence[Clock], after: GlobalState, ticks: int) -> Iterator[Zone]:
         """Return the zones of a state that a step has reached: one for each combination of marks between which timers may be."""
         names = {(old.candidate, old.timer.field): index for index, old in enumerate(clocks, 1)}
-        timers = list(self._timers(after))
+        timers = list(self._generate_timers(after))
         # A timer either continues an old clock, or was set by the step, and is then a constant above clock 0.
         sources = []
         for number, timer in timers:
-            value = value_of(after.locals[number], timer)  # type: ignore[arg-type]
-            runs_on = (number, timer.field) in names and (ticks or isinstance(value, Running))
+            value = get_timer_value(after.locals[number], timer)  # type: ignore[arg-type]
+            runs_on = (number, timer.field) in names and (ticks or isinstance(value, UnchangedTimer))
             sources.append((names[number, timer.field], ticks) if runs_on else (0, timer.elapsed(value)))
-        bounds = carried(bounds, sources)
+        bounds = remap_clocks(bounds, sources)
         # For each timer, the intervals between its marks that the zone overlaps.
         spans = [
             [
@@ -262,30 +269,30 @@ class Zones:
             for clock, (_, timer) in enumerate(timers, 1)
         ]
         for chosen in product(*spans):
-            part = within(bounds, chosen)
+            part = intersect(bounds, chosen)
             if part is None:
                 continue
-            state = with_elapsed(after, ((*owned, begin) for owned, (begin, _) in zip(timers, chosen, strict=True)))
+            state = replace_elapsed(after, ((*owned, begin) for owned, (begin, _) in zip(timers, chosen, strict=True)))
             # A timer beyond its last mark changes nothing any more, so its clock is dropped.
             running = [clock for clock, (_, timer) in enumerate(timers, 1) if chosen[clock - 1][0] < timer.marks[-1]]
-            part = carried(part, ((clock, 0) for clock in running))
+            part = remap_clocks(part, ((clock, 0) for clock in running))
             if self._tick(state) is not None:
-                part = later(part, (chosen[clock - 1][1] for clock in running))
+                part = delay(part, (chosen[clock - 1][1] for clock in running))
             yield Zone(state, part)
 
     def describe(self, zone: Zone) -> str:
         """Return a line with the state of each component, and how far the timers may be."""
         state, bounds = zone
-        for clock, running in enumerate(self.clocks(state), 1):
+        for clock, running in enumerate(self.list_clocks(state), 1):
             ends = sorted((running.timer.value(-bounds[0][clock]), running.timer.value(bounds[clock][0])))
             locals_ = list(state.locals)
-            locals_[running.candidate] = with_value(locals_[running.candidate], running.timer, Span(*ends))  # type: ignore[arg-type]
+            locals_[running.candidate] = replace_timer_value(locals_[running.candidate], running.timer, Span(*ends))  # type: ignore[arg-type]
             state = state._replace(locals=tuple(locals_))
         described = map(self.model.describe, state.locals)
         return "; ".join(f"{name}: {text}" for name, text in zip(self.model.component_names, described, strict=True))
 
 
-def by_zones(model: Model, timers: Callable[[int, Local], Iterable[Timer]]) -> Model:
+def build_zone_model(model: Model, timers: Callable[[int, Local], Iterable[Timer]]) -> Model:
     """Return a model whose states are the zones of another one. It has the same properties, witnesses and labels."""
     zones = Zones(model, timers)
     return replace(
@@ -295,14 +302,14 @@ def by_zones(model: Model, timers: Callable[[int, Local], Iterable[Timer]]) -> M
         budgets={},
         joint_events=(),
         symmetry=None,
-        always=tuple(_of_zones(invariant, all) for invariant in model.always),
-        sometimes=tuple(_of_zones(witness, any) for witness in model.sometimes),
+        always=tuple(_lift_to_zones(invariant, all) for invariant in model.always),
+        sometimes=tuple(_lift_to_zones(witness, any) for witness in model.sometimes),
         may_end=None if model.may_end is None else lambda zone: model.may_end(*zone.state.locals),  # type: ignore[misc]
         describe=zones.describe,
     )
 
 
-def _of_zones(original: Property, quantifier: Callable[[Iterable[bool]], bool]) -> Property:
+def _lift_to_zones(original: Property, quantifier: Callable[[Iterable[bool]], bool]) -> Property:
     """Return a property of the states in a zone. It must not depend on how far timers are between two marks."""
 
     def holds(zone: Zone) -> bool:

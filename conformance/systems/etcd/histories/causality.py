@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.etcd.histories.leases import may_delete
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, Operation, Put
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known, events_of
+from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known, iter_events
 from kubeproof.conformance.systems.etcd.histories.watching import Event, Response
 
 
@@ -36,9 +36,9 @@ def revision_causal(recording: Recording, known: Known) -> Iterator[Broken]:
                 reached.append(position // 2 - 1 if is_write else position // 2)
     reached.append(NEVER)
     last = known.order[-1].place // 2 if known.order else recording.begin.revision
-    other_calls = _calls_of_other_writers(recording)
+    other_calls = _list_possible_write_times(recording)
     logged = recording.log.last if recording.log else 0
-    for item, revision, time in _sightings(recording):
+    for item, revision, time in _list_observations(recording):
         if time == NEVER and revision <= last:
             continue  # the order has a request for each of its revisions
         highest = reached[bisect_right(calls, time)]
@@ -49,10 +49,10 @@ def revision_causal(recording: Recording, known: Known) -> Iterator[Broken]:
             # Each revision needs a request of its own, unless unrecorded clients or the members' log account for it.
             if not recording.begin.is_shared and not last < revision <= logged:
                 yield Broken(item, f"revision {revision} is returned before clients have sent enough writes to reach it")
-    yield from _unrequested(recording, {*acknowledged}, last if recording.log else NEVER)
+    yield from _find_unrequested_events(recording, {*acknowledged}, last if recording.log else NEVER)
 
 
-def _calls_of_other_writers(recording: Recording) -> list[int]:
+def _list_possible_write_times(recording: Recording) -> list[int]:
     """Return the call times of all that may have created a revision without a response that says so.
 
     A lease that is never revoked may expire at any time, so it counts from the time 0.
@@ -64,19 +64,19 @@ def _calls_of_other_writers(recording: Recording) -> list[int]:
     return sorted([*expiries, *(op.call for op in requests if op.end == NEVER or op.request.lease_revoke)])
 
 
-def keys_of_other_writers(recording: Recording) -> set[str] | None:
+def find_uncertain_keys(recording: Recording) -> set[str] | None:
     """Return the keys that may have changed at revisions without an acknowledged write, or None if the store is shared."""
     if recording.begin.is_shared:
         return None
     unanswered = [operation for operation in recording.operations if operation.end == NEVER]
-    puts = [put for _, put in _puts(recording.operations)]
-    keys = {put.key for put in puts if put.lease_id} | {put.key for _, put in _puts(unanswered)}
+    puts = [put for _, put in _list_puts(recording.operations)]
+    keys = {put.key for put in puts if put.lease_id} | {put.key for _, put in _list_puts(unanswered)}
     deleting = [operation.request for operation in unanswered if operation.request.txn]
     other_keys = {put.key for put in puts} - keys
     return keys | {key for key in other_keys if any(may_delete(request, key) for request in deleting)}
 
 
-def _sightings(recording: Recording) -> Iterator[tuple[Operation | Response, int, int]]:
+def _list_observations(recording: Recording) -> Iterator[tuple[Operation | Response, int, int]]:
     """Yield each response that is not in the linearization, with its highest revision and the time of its arrival."""
     for read in recording.stale_reads:
         yield read, read.answer.revision, read.end
@@ -88,11 +88,11 @@ def _sightings(recording: Recording) -> Iterator[tuple[Operation | Response, int
             yield response, revision, recording.received(response) or NEVER
 
 
-def _unrequested(recording: Recording, acknowledged: set[int], last: int) -> Iterator[Broken]:
+def _find_unrequested_events(recording: Recording, acknowledged: set[int], last: int) -> Iterator[Broken]:
     """Find the events up to the revision `last` that no `acknowledged` write explains, nor any other request sent in time."""
     earliest: dict[tuple[int, str], tuple[int, Response, Event]] = {}
     for watch in recording.watches:
-        for response, event in events_of(watch):
+        for response, event in iter_events(watch):
             if event.revision not in acknowledged and recording.begin.revision < event.revision <= last:
                 time = recording.received(response) or NEVER
                 change = (event.revision, event.key)
@@ -102,9 +102,9 @@ def _unrequested(recording: Recording, acknowledged: set[int], last: int) -> Ite
         return
     unanswered = [op for op in recording.operations if op.end == NEVER]
     puts: defaultdict[str, list[tuple[int, Put]]] = defaultdict(list)
-    for call, put in _puts(unanswered):
+    for call, put in _list_puts(unanswered):
         puts[put.key].append((call, put))
-    leased = {put.key for _, put in _puts(recording.operations) if put.lease_id} if recording.begin.expiring else set()
+    leased = {put.key for _, put in _list_puts(recording.operations) if put.lease_id} if recording.begin.expiring else set()
     revokes: defaultdict[int, list[Operation]] = defaultdict(list)
     for op in recording.operations:
         if op.request.lease_revoke:
@@ -122,10 +122,10 @@ def _unrequested(recording: Recording, acknowledged: set[int], last: int) -> Ite
             yield Broken(response, f"the change of {key} at revision {revision} is delivered before any client has requested it")
 
 
-def _puts(operations: Sequence[Operation]) -> Iterator[tuple[int, Put]]:
+def _list_puts(operations: Sequence[Operation]) -> Iterator[tuple[int, Put]]:
     for operation in operations:
         if not operation.request.txn:
             continue
-        for step in operation.request.txn.steps():
+        for step in operation.request.txn.iter_steps():
             if step.put is not None and step.type == PUT:
                 yield operation.call, step.put

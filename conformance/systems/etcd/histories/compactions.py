@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.etcd.histories.order import WRITES, rank
 READ = "read"
 
 
-class Use(NamedTuple):
+class RevisionUse(NamedTuple):
     """A compaction, or a read of a past revision. `answer` is the error, READ, UNKNOWN, or empty for success."""
 
     revision: int
@@ -37,7 +37,7 @@ class Use(NamedTuple):
     answer: Any
 
 
-class Revisions(NamedTuple):
+class RevisionBounds(NamedTuple):
     """Lower and upper bounds for the revision of the store at any time, derived from responses.
 
     At the time `calls[i]`, the revision was at most `highest[i]`. From the time `ends[i]` on, it was at least `lowest[i]`. All
@@ -50,7 +50,7 @@ class Revisions(NamedTuple):
     lowest: Sequence[int]
 
     @classmethod
-    def of(cls, answered: Sequence[Operation]) -> Revisions:
+    def from_operations(cls, answered: Sequence[Operation]) -> RevisionBounds:
         """Derive the bounds from operations whose responses have a revision."""
         calls = []
         for operation in answered:
@@ -67,7 +67,7 @@ class Revisions(NamedTuple):
             [*accumulate((revision for _, revision in ends), max)],
         )
 
-    def during(self, call: int, end: int) -> tuple[int, int]:
+    def find_bounds(self, call: int, end: int) -> tuple[int, int]:
         """Return the lowest and the highest revision that the store can have had during a request."""
         earlier = bisect_left(self.ends, call)
         later = bisect_left(self.calls, end + 1)
@@ -105,9 +105,9 @@ class Compactions(Model):
         return request.is_read or (answer is not UNKNOWN and answer != "")
 
 
-def as_history(uses: Sequence[Use], revisions: Revisions) -> list[Called]:
+def build_compaction_history(uses: Sequence[RevisionUse], revisions: RevisionBounds) -> list[Called]:
     """Convert uses into operations for the linearizability search, each by a process of its own."""
-    requests = [_Request(use.revision, *revisions.during(use.call, use.end), use.answer == READ) for use in uses]
+    requests = [_Request(use.revision, *revisions.find_bounds(use.call, use.end), use.answer == READ) for use in uses]
     return [
         Called(number, request, use.answer, use.call, NO_END if use.end == NEVER else use.end)
         for number, (request, use) in enumerate(zip(requests, uses, strict=True))
@@ -122,14 +122,16 @@ class WrongCompaction(NamedTuple):
     prefix: list[Operation]
 
 
-def wrong_compaction(compactions: Sequence[Operation], answered: Sequence[Operation], limits: Limits) -> WrongCompaction | None:
+def find_wrong_compaction(
+    compactions: Sequence[Operation], answered: Sequence[Operation], limits: Limits
+) -> WrongCompaction | None:
     """Return the first violation, if there is any. The `answered` operations supply the store's revisions."""
     if not compactions:
         return None
     last = max(op.request.compact.revision for op in compactions if op.request.compact)
     reads = [op for op in answered if op.request.range and 0 < op.request.range.revision < last]
     checked = sorted([*compactions, *reads], key=lambda op: op.call)
-    history = as_history([_use(op) for op in checked], Revisions.of(answered))
+    history = build_compaction_history([_make_use(op) for op in checked], RevisionBounds.from_operations(answered))
     found = search(Compactions(), history, limits)
     if found.stuck is None:
         return None
@@ -138,10 +140,10 @@ def wrong_compaction(compactions: Sequence[Operation], answered: Sequence[Operat
     return WrongCompaction(originals[stuck], [originals[op] for op in core], [originals[op] for op in prefix])
 
 
-def _use(operation: Operation) -> Use:
+def _make_use(operation: Operation) -> RevisionUse:
     request = operation.request
     if request.compact is None:
         assert request.range is not None
-        return Use(request.range.revision, operation.call, operation.end, READ)
+        return RevisionUse(request.range.revision, operation.call, operation.end, READ)
     outcome = UNKNOWN if operation.end == NEVER else operation.answer.client_error
-    return Use(request.compact.revision, operation.call, operation.end, outcome)
+    return RevisionUse(request.compact.revision, operation.call, operation.end, outcome)

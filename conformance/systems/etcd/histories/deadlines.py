@@ -16,7 +16,7 @@ from heapq import merge
 from itertools import islice
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.etcd.histories.leases import CLOCK
+from kubeproof.conformance.systems.etcd.histories.leases import TTL_FRACTION_MIN
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
@@ -119,14 +119,16 @@ class Deadlines:
         deadlines: dict[int, list[Deadline]] = {}
         for lease, ttl, grant in self._granted:
             granted_again_ms = min((time_ms for time_ms in self._requested[lease] if time_ms > grant.begin), default=NEVER)
-            quiet_ms = int(lives * 1000 * ttl / CLOCK) + grace_ms
-            due_ms = _wait(grant.end, quiet_ms, faults, sorted(self._renewals[lease]))
+            quiet_ms = int(lives * 1000 * ttl / TTL_FRACTION_MIN) + grace_ms
+            due_ms = _find_end_of_quiet_period(grant.end, quiet_ms, faults, sorted(self._renewals[lease]))
             cause = f"it has a TTL of {ttl} s, and has had no renewal or fault for more than {quiet_ms // 1000} s"
             deadline = Deadline(due_ms, granted_again_ms, cause, is_revoked=False)
             revoked_ms = min((time_ms for time_ms in self._revoked[lease] if time_ms > grant.end), default=NEVER)
             if revoked_ms < due_ms:
                 cause = f"it was revoked more than {GRACE_MS // 1000} s before"
-                deadline = Deadline(_wait(revoked_ms, GRACE_MS, faults, ()), granted_again_ms, cause, is_revoked=True)
+                deadline = Deadline(
+                    _find_end_of_quiet_period(revoked_ms, GRACE_MS, faults, ()), granted_again_ms, cause, is_revoked=True
+                )
             if deadline.due_ms < min(last_ms, granted_again_ms):
                 deadlines.setdefault(lease, []).append(deadline)
         return deadlines
@@ -154,7 +156,7 @@ def _join(periods: Iterable[Period]) -> list[Period]:
     return joined
 
 
-def _wait(since_ms: int, quiet_ms: int, faults: Sequence[Period], renewals: Iterable[Period]) -> int:
+def _find_end_of_quiet_period(since_ms: int, quiet_ms: int, faults: Sequence[Period], renewals: Iterable[Period]) -> int:
     """Return the first time at which there has been no fault or renewal for `quiet_ms`."""
     first = bisect_left(faults, since_ms, key=lambda fault: fault.end)
     for start, end in merge(islice(faults, first, None), renewals):

@@ -10,19 +10,19 @@ from collections.abc import Iterable
 from kubeproof.conformance.systems.etcd.histories.operations import Operation, Range, Step
 
 
-def described(operation: Operation) -> str:
+def describe_operation(operation: Operation) -> str:
     """Describe a request, with its client and the revision of its response."""
     request = operation.request
     response = operation.answer
     if request.txn is not None:
         conditions = [condition.key for condition in request.txn.conditions or ()]
-        text = _steps(request.txn.operations_on_success or ())
+        text = _describe_steps(request.txn.operations_on_success or ())
         if conditions:
             text = f"transaction on {', '.join(conditions)}: {text}"
             if response.txn and response.txn.failure:
                 text += " (it failed)"
     elif request.range is not None:
-        text = _range(request.range)
+        text = _describe_range(request.range)
     elif request.compact is not None:
         text = f"compaction at {request.compact.revision}" + (f": {response.client_error}" if response.client_error else "")
     else:
@@ -32,7 +32,7 @@ def described(operation: Operation) -> str:
     return f"{text} by client {operation.client}{at_revision}"
 
 
-def _steps(steps: Iterable[Step]) -> str:
+def _describe_steps(steps: Iterable[Step]) -> str:
     texts = []
     for step in steps:
         if step.put is not None and step.put.key:
@@ -40,10 +40,10 @@ def _steps(steps: Iterable[Step]) -> str:
         elif step.delete is not None and step.delete.key:
             texts.append(f"delete {step.delete.key}")
         elif step.range is not None:
-            texts.append(_range(step.range))
+            texts.append(_describe_range(step.range))
     return ", ".join(texts) or "nothing"
 
 
-def _range(wanted: Range) -> str:
+def _describe_range(wanted: Range) -> str:
     keys = f"{wanted.start} to {wanted.end!r}" if wanted.end else wanted.start
     return f"read {keys}" + (f" of revision {wanted.revision}" if wanted.revision else "")

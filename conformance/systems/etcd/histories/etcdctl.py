@@ -16,9 +16,9 @@ from msgspec import Struct, field
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, PUT, Answer, Operation, Pair, Request, Value
-from kubeproof.conformance.systems.etcd.histories.order import Begin
+from kubeproof.conformance.systems.etcd.histories.order import InitialStore
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.timeline import continued, seen_by_watches
+from kubeproof.conformance.systems.etcd.histories.timeline import build_timeline, collect_watch_evidence
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch, WatchRequest
 
 Integer = int | str
@@ -60,7 +60,7 @@ class Line(Struct):
     result: Line | None = None
 
 
-def read_answers(path: str, blocks: Iterator[bytes]) -> Recording:
+def read_etcdctl_output(path: str, blocks: Iterator[bytes]) -> Recording:
     """Read the responses. Raises InvalidInput."""
     operations: list[Operation] = []
     watched: list[Response] = []
@@ -70,10 +70,10 @@ def read_answers(path: str, blocks: Iterator[bytes]) -> Recording:
         line = line.result or line
         if line.endpoint:
             raise InvalidInput(path, number, "expected the output of etcdctl endpoint in a file of its own")
-        revision = _integer(path, number, (line.header or line.watch_header or _Header()).revision)
-        events = [_event(path, number, event) for event in line.watch_events or line.events]
+        revision = _parse_integer(path, number, (line.header or line.watch_header or _Header()).revision)
+        events = [_convert_event(path, number, event) for event in line.watch_events or line.events]
         kvs = (*line.kvs, line.prev_kv, *line.prev_kvs, *(event.prev_kv for event in line.watch_events or line.events))
-        pairs = Response([_event(path, number, _Event(kv)) for kv in kvs if kv], revision=revision)
+        pairs = Response([_convert_event(path, number, _Event(kv)) for kv in kvs if kv], revision=revision)
         if events:
             watched.append(Response(events, revision=revision))
         elif line.header is not None and not line.created:
@@ -81,10 +81,10 @@ def read_answers(path: str, blocks: Iterator[bytes]) -> Recording:
             lines[id(operations[-1])] = number
         returned_pairs.append(pairs)
         lines |= {id(item): number for item in (pairs, *watched[-1:]) if id(item) not in lines}
-    start = Begin(min((operation.answer.revision for operation in operations), default=1), is_shared=True)
+    start = InitialStore(min((operation.answer.revision for operation in operations), default=1), is_shared=True)
     watches = [Watch(WatchRequest(with_prefix=True), watched)]
     _restore_values(returned_pairs, watched)
-    states = continued((), seen_by_watches(watches), watches)
+    states = build_timeline((), collect_watch_evidence(watches), watches)
     return Recording(
         operations, [], watches, states, False, lambda item: (path, lines[id(item)]), start, shown=returned_pairs, lacking=LACKING
     )
@@ -109,25 +109,25 @@ def _restore_values(returned_pairs: list[Response], watched: list[Response]) -> 
                 event.value = values.get((event.revision, event.key), event.value)
 
 
-def _event(path: str, line: int, event: _Event) -> Event:
+def _convert_event(path: str, line: int, event: _Event) -> Event:
     kv = event.kv
-    changed = _integer(path, line, kv.mod_revision)
-    created = _integer(path, line, kv.create_revision)
+    changed = _parse_integer(path, line, kv.mod_revision)
+    created = _parse_integer(path, line, kv.create_revision)
     is_deletion = event.type in (1, "DELETE")
-    key = _text(path, line, kv.key)
-    value = Value(_text(path, line, kv.value))
-    pair = Pair(key, NO_VALUE, changed, _integer(path, line, kv.version), created, _integer(path, line, kv.lease))
+    key = _decode_base64(path, line, kv.key)
+    value = Value(_decode_base64(path, line, kv.value))
+    pair = Pair(key, NO_VALUE, changed, _parse_integer(path, line, kv.version), created, _parse_integer(path, line, kv.lease))
     return FullEvent(DELETE if is_deletion else PUT, key, value, changed, not is_deletion and changed == created, pair=pair)
 
 
-def _integer(path: str, line: int, value: Integer) -> int:
+def _parse_integer(path: str, line: int, value: Integer) -> int:
     try:
         return int(value)
     except ValueError as error:
         raise InvalidInput(path, line, f"expected an integer, got {value!r}") from error
 
 
-def _text(path: str, line: int, value: str) -> str:
+def _decode_base64(path: str, line: int, value: str) -> str:
     try:
         return base64.b64decode(value, validate=True).decode("latin-1")
     except binascii.Error as error:

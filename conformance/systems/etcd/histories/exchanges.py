@@ -72,17 +72,17 @@ class Compare(Condition):
 # ---- requests
 
 
-def request_of(exchange: Exchange) -> Request:
+def convert_request(exchange: Exchange) -> Request:
     """Return the request of an exchange."""
     match exchange.req:
         case recorded.PutRequest() | recorded.DeleteRangeRequest():
-            return Request("txn", txn=Txn(operations_on_success=[_step(exchange.req)]))
+            return Request("txn", txn=Txn(operations_on_success=[_convert_step(exchange.req)]))
         case recorded.TxnRequest() as txn:
             if exchange.resp is None and _keeps_what_it_deletes(txn):
                 return Request("txn", txn=Txn())  # It can have had no effect.
-            return Request("txn", txn=_txn(txn))
+            return Request("txn", txn=_convert_txn(txn))
         case recorded.RangeRequest() as read:
-            return Request("range", range=_range(read))
+            return Request("range", range=_convert_range(read))
         case recorded.CompactionRequest() as compaction:
             return Request("compact", compact=Compact(compaction.revision))
         case recorded.LeaseGrantRequest() as grant:
@@ -93,11 +93,11 @@ def request_of(exchange: Exchange) -> Request:
     return Request("lease")
 
 
-Asked = recorded.PutRequest | recorded.DeleteRangeRequest | recorded.RangeRequest | recorded.TxnRequest
+TxnOperation = recorded.PutRequest | recorded.DeleteRangeRequest | recorded.RangeRequest | recorded.TxnRequest
 """An operation of a transaction."""
 
 
-def _step(request: Asked) -> Step:
+def _convert_step(request: TxnOperation) -> Step:
     match request:
         case recorded.PutRequest():
             if request.ignore_value or request.ignore_lease:
@@ -106,13 +106,13 @@ def _step(request: Asked) -> Step:
         case recorded.DeleteRangeRequest():
             return Step(DELETE, delete=Delete(request.key, request.range_end))
         case recorded.RangeRequest():
-            return Step(RANGE, range=_range(request))
+            return Step(RANGE, range=_convert_range(request))
         case recorded.TxnRequest():
-            return Step("txn", txn=_txn(request))
+            return Step("txn", txn=_convert_txn(request))
 
 
-def _txn(txn: recorded.TxnRequest) -> Txn:
-    return Txn([_compare(compare) for compare in txn.compare], _steps(txn.success), _steps(txn.failure))
+def _convert_txn(txn: recorded.TxnRequest) -> Txn:
+    return Txn([_convert_compare(compare) for compare in txn.compare], _convert_steps(txn.success), _convert_steps(txn.failure))
 
 
 def _keeps_what_it_deletes(txn: recorded.TxnRequest) -> bool:
@@ -132,21 +132,21 @@ def _keeps_what_it_deletes(txn: recorded.TxnRequest) -> bool:
     return False
 
 
-def _steps(operations: Iterable[recorded.RequestOp]) -> list[Step]:
+def _convert_steps(operations: Iterable[recorded.RequestOp]) -> list[Step]:
     steps = []
     for operation in operations:
-        request = _asked(operation)
+        request = _unwrap_request(operation)
         if request is None:
             raise CannotBeJudged("req: expected a request in each operation of a transaction")
-        steps.append(_step(request))
+        steps.append(_convert_step(request))
     return steps
 
 
-def _asked(operation: recorded.RequestOp) -> Asked | None:
+def _unwrap_request(operation: recorded.RequestOp) -> TxnOperation | None:
     return operation.request_put or operation.request_delete_range or operation.request_range or operation.request_txn
 
 
-def _compare(compare: recorded.Compare) -> Condition:
+def _convert_compare(compare: recorded.Compare) -> Condition:
     names = {"VERSION": "version", "CREATE": "create_revision", "MOD": "mod_revision", "VALUE": "value", "LEASE": "lease"}
     target = compare.target or "VERSION"
     if target not in names or compare.result not in _RELATIONS or compare.range_end:
@@ -154,13 +154,13 @@ def _compare(compare: recorded.Compare) -> Condition:
     return Compare(compare.key, target=str(target), relation=compare.result, given=getattr(compare, names[str(target)]))
 
 
-def _range(request: recorded.RangeRequest) -> Range:
+def _convert_range(request: recorded.RangeRequest) -> Range:
     lowest = (request.min_mod_revision, request.min_create_revision)
     highest = (request.max_mod_revision or NEVER, request.max_create_revision or NEVER)
     sort_key = _FIELDS.get(str(request.sort_target or "KEY"), _FIELDS["KEY"])
     is_cut_first = request.limit > 0 and request.sort_order in (0, "NONE") and lowest == (0, 0) and highest == (NEVER, NEVER)
 
-    def arranged(pairs: list[Pair]) -> list[Pair]:
+    def filter_and_sort(pairs: list[Pair]) -> list[Pair]:
         """Filter and sort as etcd does, which leaves equal pairs in the order of their keys.
 
         Without filters and an order it sorts only what is within the limit, and the next pair (executeRange).
@@ -182,14 +182,14 @@ def _range(request: recorded.RangeRequest) -> Range:
         revision,
         request.serializable,
         request.count_only,
-        arranged,
+        filter_and_sort,
     )
 
 
 # ---- responses
 
 
-def answer_of(exchange: Exchange) -> Answer | None:
+def convert_response(exchange: Exchange) -> Answer | None:
     """Return the response of an exchange, or None if the request was rejected and has had no effect."""
     if exchange.err is not None:
         if isinstance(exchange.req, recorded.CompactionRequest):
@@ -201,24 +201,24 @@ def answer_of(exchange: Exchange) -> Answer | None:
     revision = 0 if response is None or response.header is None else response.header.revision
     match response:
         case recorded.PutResponse() | recorded.DeleteRangeResponse():
-            return Answer(txn=TxnAnswer(results=[_result(exchange.req, response)]), revision=revision)
+            return Answer(txn=TxnAnswer(results=[_convert_result(exchange.req, response)]), revision=revision)
         case recorded.TxnResponse():
             assert isinstance(exchange.req, recorded.TxnRequest)
-            return Answer(txn=_txn_answer(exchange.req, response), revision=revision)
+            return Answer(txn=_convert_txn_response(exchange.req, response), revision=revision)
         case recorded.RangeResponse():
-            return Answer(range=_read(response), revision=revision)
+            return Answer(range=_convert_range_response(response), revision=revision)
     return Answer(revision=-1 if isinstance(exchange.req, recorded.CompactionRequest) else revision)
 
 
-def _read(response: recorded.RangeResponse) -> Result:
-    return Page(_pairs(response.kvs), response.count, more=response.more)
+def _convert_range_response(response: recorded.RangeResponse) -> Result:
+    return Page(_convert_pairs(response.kvs), response.count, more=response.more)
 
 
-def _pairs(kvs: Iterable[recorded.KeyValue]) -> list[Pair]:
-    return [pair_of(kv) for kv in kvs]
+def _convert_pairs(kvs: Iterable[recorded.KeyValue]) -> list[Pair]:
+    return [convert_pair(kv) for kv in kvs]
 
 
-def pair_of(kv: recorded.KeyValue) -> Pair:
+def convert_pair(kv: recorded.KeyValue) -> Pair:
     """Convert an existing key. A missing creation revision becomes -1, since 0 would exempt it from comparison."""
     return Pair(kv.key, Value(kv.value), kv.mod_revision, kv.version, kv.create_revision or -1, kv.lease)
 
@@ -234,39 +234,39 @@ def forget_versions(results: Iterable[Result | None]) -> None:
                 forget_versions(result.txn.results or ())
 
 
-def _result(request: object, response: object) -> Result:
+def _convert_result(request: object, response: object) -> Result:
     match request, response:
         case recorded.PutRequest(), recorded.PutResponse():
             previous = [] if response.prev_kv is None else [response.prev_kv]
-            return Result(previous=_pairs(previous) if request.prev_kv or previous else None)
+            return Result(previous=_convert_pairs(previous) if request.prev_kv or previous else None)
         case recorded.DeleteRangeRequest(), recorded.DeleteRangeResponse():
             has_previous = request.prev_kv or response.prev_kvs
-            return Result(deleted=response.deleted, previous=_pairs(response.prev_kvs) if has_previous else None)
+            return Result(deleted=response.deleted, previous=_convert_pairs(response.prev_kvs) if has_previous else None)
         case recorded.RangeRequest(), recorded.RangeResponse():
-            return _read(response)
+            return _convert_range_response(response)
         case recorded.TxnRequest(), recorded.TxnResponse():
-            return Result(txn=_txn_answer(request, response))
+            return Result(txn=_convert_txn_response(request, response))
     raise CannotBeJudged("resp: expected the response to each operation of the transaction")
 
 
-def _txn_answer(request: recorded.TxnRequest, response: recorded.TxnResponse) -> TxnAnswer:
+def _convert_txn_response(request: recorded.TxnRequest, response: recorded.TxnResponse) -> TxnAnswer:
     operations: Sequence[recorded.RequestOp] = request.success if response.succeeded else request.failure
     if len(operations) != len(response.responses):
         raise CannotBeJudged(f"resp: expected {len(operations)} responses, got {len(response.responses)}")
     results = []
     for operation, inner in zip(operations, response.responses, strict=True):
-        sent = _asked(operation)
+        sent = _unwrap_request(operation)
         results.append(
-            _result(sent, inner.response_put or inner.response_delete_range or inner.response_range or inner.response_txn)
+            _convert_result(sent, inner.response_put or inner.response_delete_range or inner.response_range or inner.response_txn)
         )
     return TxnAnswer(not response.succeeded, results)
 
 
-def inner_revisions(response: recorded.TxnResponse) -> Iterator[tuple[int, bool]]:
+def list_inner_revisions(response: recorded.TxnResponse) -> Iterator[tuple[int, bool]]:
     """Yield the revisions in the headers within a transaction, each with whether it is that of a put. etcd leaves some empty."""
     for item in response.responses:
         inner = item.response_put or item.response_delete_range or item.response_range or item.response_txn
         if inner is not None and inner.header is not None and inner.header.revision:
             yield inner.header.revision, item.response_put is not None
         if item.response_txn is not None:
-            yield from inner_revisions(item.response_txn)
+            yield from list_inner_revisions(item.response_txn)

@@ -12,22 +12,22 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.etcd.histories.deadlines import Period, find_missed
 from kubeproof.conformance.systems.etcd.histories.leases import may_delete
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, OTHERS, Operation
-from kubeproof.conformance.systems.etcd.histories.order import SERVER, Taken, changed_keys
+from kubeproof.conformance.systems.etcd.histories.order import SERVER, OrderedOperation, list_written_keys
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.store import Changes
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
-from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known, events_of
+from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known, iter_events
 from kubeproof.conformance.systems.etcd.histories.watching import Response, WatchRequest
 
 
-def find_expiries(order: Sequence[Taken], timeline: Timeline) -> Iterator[tuple[int, int]]:
+def find_expiries(order: Sequence[OrderedOperation], timeline: Timeline) -> Iterator[tuple[int, int]]:
     """Yield each revision at which a lease has expired, with the lease. After the last operation, only watches tell."""
     for taken in order:
         if taken.operation.client == SERVER and taken.operation.request.lease_revoke:
             yield taken.place // 2, taken.operation.request.lease_revoke.lease_id
-    for revision, changes in timeline.between(timeline.ordered + 1, timeline.last):
+    for revision, changes in timeline.iter_changes(timeline.ordered + 1, timeline.last):
         key = next(iter(changes))
-        before = timeline.pair(key, revision - 1)
+        before = timeline.get_pair(key, revision - 1)
         # A revision that only deletes keys, the first of which is known to have had a lease, counts as an expiry.
         if before and before.lease and not any(changes.values()) and timeline.is_known(key, revision - 1):
             yield revision, before.lease
@@ -51,7 +51,7 @@ def lease_kept(recording: Recording, known: Known) -> Iterator[Broken]:
         if revision in delivered:
             proof = delivered[revision]
             time = proof.time
-        elif read := _find_read_without(known, revision, keys - {key for op in unanswered for key in changed_keys(op)}):
+        elif read := _find_read_without(known, revision, keys - {key for op in unanswered for key in list_written_keys(op)}):
             proof = read
             time = recording.times[read.end]
         else:
@@ -68,7 +68,7 @@ def _find_deliveries(recording: Recording, expired: dict[int, int]) -> dict[int,
     """Return the first response of any watch with the deletions of each of these revisions."""
     first: dict[int, Response] = {}
     for watch in recording.watches:
-        for response, event in events_of(watch):
+        for response, event in iter_events(watch):
             if event.revision in expired and response.time < first.get(event.revision, Response(time=NEVER)).time:
                 first[event.revision] = response
     return first
@@ -79,7 +79,7 @@ def _find_read_without(known: Known, revision: int, keys: set[str]) -> Operation
     for position, _, operation, _ in known.order:
         if position // 2 < revision or operation.end == NEVER:
             continue
-        for wanted, result in operation.reads():
+        for wanted, result in operation.iter_reads():
             returned = {pair.key for pair in result.pairs or ()}
             selection = WatchRequest(wanted.start, end=wanted.end)
             # Only a read of the latest revision that no limit has cut short proves that a key is absent.
@@ -109,7 +109,7 @@ def leases_end(recording: Recording, known: Known) -> Iterator[Broken]:
         if not overdue:
             return
         revision = position // 2
-        if operation.request.type == OTHERS or (changes and known.timeline.guessed_between(revision, revision)):
+        if operation.request.type == OTHERS or (changes and known.timeline.list_guessed(revision, revision)):
             attached.clear()  # That revision may have been the end of any lease.
             continue
         if operation.end != NEVER:
@@ -128,7 +128,7 @@ def leases_end(recording: Recording, known: Known) -> Iterator[Broken]:
 
 def _list_attached(operation: Operation, changes: Changes) -> Iterator[tuple[str, int]]:
     """Yield the keys that an operation reads or writes at the latest revision, each with its lease."""
-    read = [pair for wanted, result in operation.reads() if not wanted.revision for pair in result.pairs or ()]
+    read = [pair for wanted, result in operation.iter_reads() if not wanted.revision for pair in result.pairs or ()]
     for pair in (*read, *changes.values()):
         if pair is not None:
             yield pair.key, pair.lease

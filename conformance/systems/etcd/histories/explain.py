@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.histories.explain import MOST_OPERATIONS, fewest
+from kubeproof.conformance.histories.explain import MOST_OPERATIONS, minimize_conflict
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     Result,
     Txn,
 )
-from kubeproof.conformance.systems.etcd.histories.order import READS, Conflict, by_revision, changed_keys, rank
+from kubeproof.conformance.systems.etcd.histories.order import READS, Conflict, list_written_keys, rank, sort_by_revision
 from kubeproof.conformance.systems.etcd.histories.possible import PossibleStore, Reason, check_all
 
 UNKNOWN = -(2**62)
@@ -71,18 +71,18 @@ def explain(
     """Explain a conflict between operations, of which only a `part` may be given. `can_expire`: leases may end by themselves."""
     if conflict.core or conflict.prefix:
         return Explanation(conflict.core, conflict.prefix)
-    ordered = by_revision(op for op in operations if op.end != NEVER and op.answer.revision > 0)
+    ordered = sort_by_revision(op for op in operations if op.end != NEVER and op.answer.revision > 0)
     if conflict.other is not None:  # it had returned before the other one was called
         stuck = {id(conflict.operation), id(conflict.other)}
         return Explanation([conflict.other, conflict.operation], [*takewhile(lambda op: id(op) not in stuck, ordered)])
     prefix = [*takewhile(lambda op: op is not conflict.operation, ordered)]
     try:
-        return Explanation(_core(conflict.operation, prefix, operations, part, limits, can_expire=can_expire), prefix)
+        return Explanation(_find_core(conflict.operation, prefix, operations, part, limits, can_expire=can_expire), prefix)
     except LimitReached:
         return Explanation([], prefix)
 
 
-def _core(
+def _find_core(
     stuck: Operation,
     prefix: list[Operation],
     operations: Sequence[Operation],
@@ -94,8 +94,8 @@ def _core(
     """Try each key of the `stuck` operation, and minimize the first set of operations on it that is contradictory."""
     writes = {operation.answer.revision: operation for operation in (*prefix, stuck) if rank(operation) != READS}
     unanswered = [operation for operation in operations if operation.end == NEVER]
-    revisions = _revisions((*prefix, stuck)) if part is None else sorted({*writes, *part.unmade})
-    keys = (key for key in _keys(stuck, operations) if part is None or key in part.keys)
+    revisions = _list_relevant_revisions((*prefix, stuck)) if part is None else sorted({*writes, *part.unmade})
+    keys = (key for key in _list_keys(stuck, operations) if part is None or key in part.keys)
     for key in islice(keys, MOST_KEYS):
         concerned = [operation for operation in (*prefix, stuck) if _is_about(operation, key)]
         can_change = can_expire or any(_is_about(operation, key) for operation in unanswered)
@@ -111,13 +111,13 @@ def _core(
                 return True
             return False
 
-        for length in _lengths(len(concerned)):  # The cause is usually shortly before the conflict.
+        for length in _generate_window_sizes(len(concerned)):  # The cause is usually shortly before the conflict.
             if is_illegal(concerned[-length:]):
-                return fewest(concerned[-length:], is_illegal, MOST_OPERATIONS // length)
+                return minimize_conflict(concerned[-length:], is_illegal, MOST_OPERATIONS // length)
     return []
 
 
-def _lengths(most: int) -> Iterator[int]:
+def _generate_window_sizes(most: int) -> Iterator[int]:
     """Yield exponentially growing lengths, and finally `most`."""
     length = FIRST_OPERATIONS
     while length < most:
@@ -126,7 +126,7 @@ def _lengths(most: int) -> Iterator[int]:
     yield most
 
 
-def _revisions(answered: Iterable[Operation]) -> list[int]:
+def _list_relevant_revisions(answered: Iterable[Operation]) -> list[int]:
     """Return the revisions in responses, and one from each gap between them. The rest of a gap would make no difference."""
     found = set()
     for operation in answered:
@@ -158,11 +158,11 @@ class _OneKey(PossibleStore):
         is_by_revision = type(condition) is Condition and condition.expected_version <= 0
         return (pair is not None and pair.version < 0 and not is_by_revision) or super().may_hold(condition, expected, pair)
 
-    def difference(self, pair: Pair | None, shown: Pair | None, *, keys_only: bool) -> str:
+    def describe_difference(self, pair: Pair | None, shown: Pair | None, *, keys_only: bool) -> str:
         if pair is None or shown is None or pair.version >= 0 or pair.mod_revision != shown.mod_revision:
-            return super().difference(pair, shown, keys_only=keys_only)
+            return super().describe_difference(pair, shown, keys_only=keys_only)
         value = shown.value if pair.version == UNKNOWN else pair.value
-        return super().difference(replace(shown, value=value), shown, keys_only=keys_only)
+        return super().describe_difference(replace(shown, value=value), shown, keys_only=keys_only)
 
     def keep(self, operation: Operation, key: str, is_right: Callable[[Pair | None], bool], wrong: Reason) -> None:
         if key == self._key:
@@ -209,8 +209,8 @@ def _selects(start: str, end: str, key: str) -> bool:
     return start <= key and (key < end or end == ALL)
 
 
-def _keys(operation: Operation, operations: Iterable[Operation]) -> Iterator[str]:
+def _list_keys(operation: Operation, operations: Iterable[Operation]) -> Iterator[str]:
     """Yield the keys of the history that an operation may read or change."""
-    written = chain.from_iterable(map(changed_keys, operations))
+    written = chain.from_iterable(map(list_written_keys, operations))
     returned = (pair.key for pair in (operation.answer.range and operation.answer.range.pairs) or ())
     yield from (key for key in dict.fromkeys(chain(returned, written)) if _is_about(operation, key))

@@ -12,20 +12,27 @@ from itertools import chain, islice
 
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import Judged, Violation
+from kubeproof.conformance.run.format import TraceVerdicts, Violation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 from kubeproof.conformance.systems.etcd.histories import linearizable
-from kubeproof.conformance.systems.etcd.histories.causality import keys_of_other_writers
-from kubeproof.conformance.systems.etcd.histories.describe import described
+from kubeproof.conformance.systems.etcd.histories.causality import find_uncertain_keys
+from kubeproof.conformance.systems.etcd.histories.describe import describe_operation
 from kubeproof.conformance.systems.etcd.histories.expiry import find_expiries
 from kubeproof.conformance.systems.etcd.histories.explain import Explanation, explain
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import READS, WRITES, Conflict, rank
-from kubeproof.conformance.systems.etcd.histories.promises import PROMISES
+from kubeproof.conformance.systems.etcd.histories.promises import GUARANTEES
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.subjects import CAUSAL, LINEARIZABLE, SUBJECTS, Shown, lacking_in, shown_by
-from kubeproof.conformance.systems.etcd.histories.timeline import continued, seen_by_watches
+from kubeproof.conformance.systems.etcd.histories.subjects import (
+    CAUSAL,
+    LINEARIZABLE,
+    SUBJECTS,
+    Coverage,
+    find_unchecked_guarantees,
+    measure_coverage,
+)
+from kubeproof.conformance.systems.etcd.histories.timeline import build_timeline, collect_watch_evidence
 from kubeproof.conformance.systems.etcd.histories.watches import Known
 
 MOST_VIOLATIONS = 1_000
@@ -34,37 +41,39 @@ MOST_OF_PREFIX = 1_000
 """The maximum number of operations before a conflict that the result lists."""
 
 
-def judge(recording: Recording, limits: Limits) -> Judged:
+def judge(recording: Recording, limits: Limits) -> TraceVerdicts:
     """Check a history. Raises InvalidInput if it does not cover the store from its start."""
-    _require_beginning(recording)
-    evidence = seen_by_watches(recording.watches)
-    linearizability = linearizable.judge(recording.operations, evidence, recording.begin, limits)
+    _require_new_store(recording)
+    evidence = collect_watch_evidence(recording.watches)
+    linearizability = linearizable.check_linearizability(recording.operations, evidence, recording.begin, limits)
     explanation = None
     if linearizability.conflict is not None:
         explanation = explain(linearizability.conflict, recording.operations, limits, can_expire=bool(recording.begin.expiring))
     unanswered = {entry.place // 2 for entry in linearizability.order if entry.changes and entry.operation.end == NEVER}
-    timeline = recording.log or continued(linearizability.order, evidence, recording.watches)
+    timeline = recording.log or build_timeline(linearizability.order, evidence, recording.watches)
     expired = [*find_expiries(linearizability.order, timeline)] if recording.renewals else []
-    uncertain = keys_of_other_writers(recording) if linearizability.order and timeline.guessed_between(1, NEVER) else None
+    uncertain = find_uncertain_keys(recording) if linearizability.order and timeline.list_guessed(1, NEVER) else None
     known = Known(
         timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain, linearizability.order
     )
     responses = sum(len(watch.responses or ()) for watch in recording.watches)
     events = len(recording.operations) + len(recording.stale_reads) + responses
-    return judged(recording, linearizability, explanation, known, shown_by(recording, known), limits)._replace(events=events)
+    return check_guarantees(recording, linearizability, explanation, known, measure_coverage(recording, known), limits)._replace(
+        events=events
+    )
 
 
-def judged(
+def check_guarantees(
     recording: Recording,
     linearizability: linearizable.Linearizability,
     explanation: Explanation | None,
     known: Known,
-    coverage: Shown,
+    coverage: Coverage,
     limits: Limits,
-) -> Judged:
+) -> TraceVerdicts:
     """Check the other guarantees, given the result for linearizability, and return the verdicts of all."""
     is_ordered = linearizability.verdict is Verdict.HOLDS
-    lacking = lacking_in(recording, coverage, is_ordered=is_ordered)
+    lacking = find_unchecked_guarantees(recording, coverage, is_ordered=is_ordered)
     # A legal order has monotone revisions. Without one, causality would blame correct responses for a wrong one.
     skipped = {*recording.lacking, *recording.confirmed, "revision_monotone" if is_ordered else CAUSAL}
     if not coverage.past_reads:
@@ -77,14 +86,14 @@ def judged(
     violations = []
     details = CheckDetails()
     if linearizability.conflict is not None and explanation is not None:
-        violations.append(_conflict(recording, linearizability.conflict, explanation.core))
-        details.core = [_shown(recording, operation) for operation in explanation.core]
-        details.legal_prefix = [described(operation) for operation in explanation.prefix[-MOST_OF_PREFIX:]]
+        violations.append(_report_conflict(recording, linearizability.conflict, explanation.core))
+        details.core = [_report_operation(recording, operation) for operation in explanation.core]
+        details.legal_prefix = [describe_operation(operation) for operation in explanation.prefix[-MOST_OF_PREFIX:]]
     for name in SUBJECTS:
         if name == LINEARIZABLE:
             continue
         limits.check()
-        checked = PROMISES[name](recording, known) if name in PROMISES and name not in skipped else ()
+        checked = GUARANTEES[name](recording, known) if name in GUARANTEES and name not in skipped else ()
         broken = [*islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS)]
         if not broken and name in lacking:
             unchecked[name] = lacking[name]
@@ -92,10 +101,10 @@ def judged(
         properties[name] = Verdict.VIOLATED if broken else Verdict.HOLDS
         violations += [Violation(name, reason, [Evidence(*recording.place(item), reason)]) for item, reason in broken]
     remark = "; ".join(filter(None, (linearizability.limit, recording.remark)))
-    return Judged(0, properties, violations, remark=remark, details=details, not_judged=unchecked)
+    return TraceVerdicts(0, properties, violations, remark=remark, details=details, not_judged=unchecked)
 
 
-def _require_beginning(recording: Recording) -> None:
+def _require_new_store(recording: Recording) -> None:
     """Raise InvalidInput if the first revision is too high for the recorded requests to have reached it."""
     answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
     unknown = len(recording.operations) - len(answered)
@@ -108,19 +117,19 @@ def _require_beginning(recording: Recording) -> None:
             raise InvalidInput(path, line, f"expected a history of a new store, its first revision is {first.answer.revision}")
 
 
-def _conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> Violation:
+def _report_conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> Violation:
     """Return the violation, whose evidence is the wrong operation, the one that excludes it, and the rest of the core."""
     if conflict.other:
         others = [conflict.other]
     else:
         others = [op for op in recording.operations if op.answer.revision == conflict.revision and rank(op) == WRITES]
     involved = {id(op): op for op in (conflict.operation, *others[:1], *reversed(core))}
-    evidence = [Evidence(*recording.place(op), described(op)) for op in involved.values()]
-    return Violation(LINEARIZABLE, shortened(f"{described(conflict.operation)}: {conflict}"), evidence)
+    evidence = [Evidence(*recording.place(op), describe_operation(op)) for op in involved.values()]
+    return Violation(LINEARIZABLE, shortened(f"{describe_operation(conflict.operation)}: {conflict}"), evidence)
 
 
-def _shown(recording: Recording, operation: Operation) -> ClientOperation:
+def _report_operation(recording: Recording, operation: Operation) -> ClientOperation:
     """Return an operation with its times, for the details of a result."""
-    text = shortened(described(operation))
+    text = shortened(describe_operation(operation))
     line = recording.place(operation)[1]
     return ClientOperation(str(operation.client), text, operation.call, operation.end, line)

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE,
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 
-CLOCK = 0.9
+TTL_FRACTION_MIN = 0.9
 """A lease may expire after this fraction of its TTL, as the clock of a member may be too fast."""
 NOT_FOUND = "requested lease not found"
 
@@ -38,7 +38,7 @@ class Leases:
         """Record a response. If it reports a lease as missing, return how much longer that should have lived, and otherwise 0."""
         response = exchange.resp
         if isinstance(response, recorded.LeaseGrantResponse) and response.ttl > 0:
-            until = asked_ms + int(CLOCK * 1000 * response.ttl)
+            until = asked_ms + int(TTL_FRACTION_MIN * 1000 * response.ttl)
             self.renewals[response.id].append((asked_ms, until))
             self._kept[response.id] = now_ms, until
             return 0
@@ -51,12 +51,12 @@ class Leases:
                 self._revoked[exchange.req.id] -= 1
                 suspects = [exchange.req.id]
             case _ if exchange.err is not None and NOT_FOUND in exchange.err.msg and request.txn is not None:
-                suspects = [step.put.lease_id for step in request.txn.steps() if step.put and step.put.lease_id]
+                suspects = [step.put.lease_id for step in request.txn.iter_steps() if step.put and step.put.lease_id]
             case _:
                 return 0
-        return min((self._left_ms(lease, asked_ms, now_ms) for lease in suspects), default=0)
+        return min((self._compute_remaining_ms(lease, asked_ms, now_ms) for lease in suspects), default=0)
 
-    def _left_ms(self, lease: int, sent_ms: int, now_ms: int) -> int:
+    def _compute_remaining_ms(self, lease: int, sent_ms: int, now_ms: int) -> int:
         known_ms, until = self._kept.get(lease, (0, 0))
         # A renewal is binding only if it was acknowledged before this request was sent, and no client has revoked the lease.
         return max(0, until - now_ms) if known_ms < sent_ms and self._revoked[lease] <= 0 else 0
@@ -76,9 +76,9 @@ class Terms:
             if isinstance(exchange, recorded.LeaseGrant) and exchange.err is None and request.lease_grant:
                 self._ttls.setdefault(request.lease_grant.lease_id, set()).add(exchange.resp.ttl if exchange.resp else None)
             if request.txn is not None:
-                self._keys.update((step.put.lease_id, step.put.key) for step in request.txn.steps() if step.put)
+                self._keys.update((step.put.lease_id, step.put.key) for step in request.txn.iter_steps() if step.put)
 
-    def problem(self, exchange: Exchange) -> str:
+    def find_problem(self, exchange: Exchange) -> str:
         """Return why a response does not fit the leases of the clients, or an empty string if it does."""
         wanted = getattr(exchange.req, "id", None)
         returned = getattr(exchange.resp, "id", None)
@@ -89,30 +89,32 @@ class Terms:
             case recorded.LeaseGrant(resp=recorded.LeaseGrantResponse() as grant) if grant.ttl < max(1, exchange.req.ttl):
                 return f"lease {grant.id} is granted with a TTL of {grant.ttl} s, but {exchange.req.ttl} s were requested"
             case recorded.LeaseKeepAlive(resp=recorded.LeaseGrantResponse() as renewal) if renewal.ttl:
-                return self._wrong_ttl(renewal.id, renewal.ttl)
+                return self._check_ttl(renewal.id, renewal.ttl)
             case recorded.LeaseTimeToLive(resp=recorded.LeaseTimeToLiveResponse() as state) if state.ttl > 0 or state.granted_ttl:
-                if _are_wrong(state.keys, lambda key: (state.id, key) in self._keys):
+                if _has_duplicate_or_impossible(state.keys, lambda key: (state.id, key) in self._keys):
                     return (
                         f"lease {state.id} is returned with other keys than clients have attached to it: {', '.join(state.keys)}"
                     )
-                return self._wrong_ttl(state.id, state.granted_ttl)
+                return self._check_ttl(state.id, state.granted_ttl)
             case recorded.LeaseLeases(resp=recorded.LeaseLeasesResponse() as listed):
-                if _are_wrong([entry.id for entry in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls):
+                if _has_duplicate_or_impossible(
+                    [entry.id for entry in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls
+                ):
                     return "a lease is listed twice, or although it was never granted"
         return ""
 
-    def _wrong_ttl(self, lease: int, ttl: int) -> str:
+    def _check_ttl(self, lease: int, ttl: int) -> str:
         is_granted = not self._ttls.get(lease, self._ttls.get(0, set())).isdisjoint((ttl, None))
         return "" if is_granted else f"lease {lease} is returned with a TTL of {ttl} s, which it was never granted"
 
 
-def _are_wrong(items: Sequence[Any], is_possible: Callable[[Any], bool]) -> bool:
+def _has_duplicate_or_impossible(items: Sequence[Any], is_possible: Callable[[Any], bool]) -> bool:
     return len({*items}) < len(items) or not all(map(is_possible, items))
 
 
 def may_delete(request: Request, key: str) -> bool:
     """Return whether a request may delete a key."""
-    steps = request.txn.steps() if request.txn else ()
+    steps = request.txn.iter_steps() if request.txn else ()
     return request.lease_revoke is not None or any(
         step.type == DELETE and step.delete is not None and _selects(step.delete, key) for step in steps
     )

@@ -15,41 +15,52 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.etcd.histories.compactions import wrong_compaction
+from kubeproof.conformance.systems.etcd.histories.compactions import find_wrong_compaction
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Answer, Operation
-from kubeproof.conformance.systems.etcd.histories.order import Begin, Conflict, Evidence, Taken, Undecided, order_of
-from kubeproof.conformance.systems.etcd.histories.possible import contradiction
+from kubeproof.conformance.systems.etcd.histories.order import (
+    Conflict,
+    Evidence,
+    InitialStore,
+    OrderedOperation,
+    Undecided,
+    find_order,
+)
+from kubeproof.conformance.systems.etcd.histories.possible import find_contradiction
 
 
 class Linearizability(NamedTuple):
     """The verdict: `holds` with the order, `violated` with the conflict, or `unknown` with the limit that was reached."""
 
     verdict: Verdict
-    order: Sequence[Taken] = ()
+    order: Sequence[OrderedOperation] = ()
     conflict: Conflict | None = None
     limit: str = ""
 
 
-def judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits) -> Linearizability:
+def check_linearizability(
+    operations: Sequence[Operation], evidence: Evidence, begin: InitialStore, limits: Limits
+) -> Linearizability:
     """Check operations, which must not include serializable reads. Those without a response end at NEVER."""
     try:
-        return _judge(operations, evidence, begin, limits)
+        return _check_operations(operations, evidence, begin, limits)
     except Conflict as conflict:
         return Linearizability(Verdict.VIOLATED, conflict=conflict)
     except (Undecided, LimitReached) as limit:
         return Linearizability(Verdict.UNKNOWN, limit=str(limit))
 
 
-def _judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits) -> Linearizability:
+def _check_operations(
+    operations: Sequence[Operation], evidence: Evidence, begin: InitialStore, limits: Limits
+) -> Linearizability:
     answered = [op for op in operations if op.end != NEVER and op.answer.revision > 0]
     unknown = [op for op in operations if op.end == NEVER and not (op.request.range or op.request.compact)]
     compactions = [op for op in operations if op.request.compact]
-    if wrong := wrong_compaction(compactions, answered, limits):
+    if wrong := find_wrong_compaction(compactions, answered, limits):
         raise Conflict("no order of the compactions allows this response", wrong.stuck, core=wrong.core, prefix=wrong.prefix)
-    stand_ins = _shown_by_compactions(compactions, max((op.answer.revision for op in answered), default=1))
+    stand_ins = _make_compaction_stand_ins(compactions, max((op.answer.revision for op in answered), default=1))
     answered += [operation for operation, _ in stand_ins]
     try:
-        return _ordered(answered, unknown, evidence, begin, limits)
+        return _linearize(answered, unknown, evidence, begin, limits)
     except Conflict as conflict:
         recorded = {id(operation): compaction for operation, compaction in stand_ins}
         conflict.operation = recorded.get(id(conflict.operation), conflict.operation)
@@ -57,19 +68,19 @@ def _judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, li
         raise
 
 
-def _ordered(
-    answered: Sequence[Operation], unknown: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits
+def _linearize(
+    answered: Sequence[Operation], unknown: Sequence[Operation], evidence: Evidence, begin: InitialStore, limits: Limits
 ) -> Linearizability:
     try:
-        return Linearizability(Verdict.HOLDS, order_of(answered, unknown, evidence, begin, limits))
+        return Linearizability(Verdict.HOLDS, find_order(answered, unknown, evidence, begin, limits))
     except (Conflict, Undecided):
         # The proof knows neither unrecorded clients nor the expiry of leases.
-        if not (begin.is_shared or begin.expiring) and (certain := contradiction(answered, unknown, limits)):
+        if not (begin.is_shared or begin.expiring) and (certain := find_contradiction(answered, unknown, limits)):
             raise certain from None
-        return Linearizability(Verdict.HOLDS, order_of(answered, unknown, {}, begin, limits))
+        return Linearizability(Verdict.HOLDS, find_order(answered, unknown, {}, begin, limits))
 
 
-def _shown_by_compactions(compactions: Sequence[Operation], last: int) -> list[tuple[Operation, Operation]]:
+def _make_compaction_stand_ins(compactions: Sequence[Operation], last: int) -> list[tuple[Operation, Operation]]:
     """Pair each successful compaction beyond the revision `last` with a stand-in that returns the compacted revision.
 
     Such a compaction proves that the store has reached a revision which no other response contains.

@@ -10,39 +10,39 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.format import TraceVerdicts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import text_blocks
-from kubeproof.conformance.systems.etcd.histories.judge import judged
-from kubeproof.conformance.systems.etcd.histories.report import files_of, has_log, has_unique_revisions
-from kubeproof.conformance.systems.etcd.histories.subjects import Shown
+from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.systems.etcd.histories.judge import check_guarantees
+from kubeproof.conformance.systems.etcd.histories.report import find_client_files, has_log, has_unique_revisions
+from kubeproof.conformance.systems.etcd.histories.subjects import Coverage
 
 LEAST_BYTES = 1 << 24
 """A shorter report is checked in about the time that it takes to load numba."""
-UNCACHED = 8
+UNCACHED_FACTOR = 8
 """Without cached machine code, a report must be this many times longer to be worth the wait for the compiler."""
-PACKED = 10
+COMPRESSION_RATIO = 10
 """The approximate ratio of the length of a text to that of its compressed file."""
 
 
-def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged | None:
+def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> TraceVerdicts | None:
     """Check a long report. Returns None if the fast path does not apply."""
-    files = [files_of(folder, name) for name in ("operations.json", "serializable.json", "watch.json")]
-    length = sum(path.stat().st_size * (PACKED if path.suffix == ".gz" else 1) for paths in files for path in paths)
+    files = [find_client_files(folder, name) for name in ("operations.json", "serializable.json", "watch.json")]
+    length = sum(path.stat().st_size * (COMPRESSION_RATIO if path.suffix == ".gz" else 1) for paths in files for path in paths)
     if length < least or has_log(folder):
         return None
-    if length < least * UNCACHED and not _is_cached():
+    if length < least * UNCACHED_FACTOR and not _is_cached():
         return None
     from kubeproof.conformance.systems.etcd.histories.compiled.confirm import examine
-    from kubeproof.conformance.systems.etcd.histories.excerpt.excerpt import excerpt_of
+    from kubeproof.conformance.systems.etcd.histories.excerpt.excerpt import build_excerpt
 
-    operations, stale_reads, watches = ([text_blocks(str(path), limits) for path in paths] for paths in files)
+    operations, stale_reads, watches = ([read_chunks(str(path), limits) for path in paths] for paths in files)
     unique = has_unique_revisions(folder, limits)
     found = examine(operations, stale_reads, watches, length, limits, unique)
     if found is None:
         return None
     counts = found.counts
-    coverage = Shown(
+    coverage = Coverage(
         answers=counts.answered > 1,
         succession=counts.first_end < counts.last_call,
         events=counts.events > 0,
@@ -57,10 +57,10 @@ def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged
         past_reads=counts.past_reads > 0,
         stale_reads=counts.stale_reads > 0,
     )
-    excerpt = excerpt_of(found, [str(path) for paths in files for path in paths], unique, limits)
+    excerpt = build_excerpt(found, [str(path) for paths in files for path in paths], unique, limits)
     if excerpt is None:
         return None
-    return judged(*excerpt, coverage, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
+    return check_guarantees(*excerpt, coverage, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
 
 
 def _is_cached() -> bool:

@@ -32,9 +32,9 @@ class Value(Struct, frozen=True, gc=False, rename="pascal"):
 
     def is_same(self, other: Value) -> bool:
         """Return whether the two may be the same value."""
-        return self == other or (bool(self.hash) != bool(other.hash) and self._hashed() == other._hashed())
+        return self == other or (bool(self.hash) != bool(other.hash) and self._compute_hash() == other._compute_hash())
 
-    def _hashed(self) -> int:
+    def _compute_hash(self) -> int:
         if self.hash:
             return self.hash
         digest = 0x811C9DC5
@@ -127,20 +127,20 @@ class Txn(Struct, gc=False, rename="pascal"):
     operations_on_success: list[Step] | None = None
     operations_on_failure: list[Step] | None = None
 
-    def steps(self) -> Iterator[Step]:
+    def iter_steps(self) -> Iterator[Step]:
         """Yield the operations of both branches, including those of nested transactions."""
         for step in (*(self.operations_on_success or ()), *(self.operations_on_failure or ())):
             if step.txn is None:
                 yield step
             else:
-                yield from step.txn.steps()
+                yield from step.txn.iter_steps()
 
-    def executed(self, response: TxnAnswer) -> Iterator[tuple[Step, Result]]:
+    def iter_executed(self, response: TxnAnswer) -> Iterator[tuple[Step, Result]]:
         """Yield the operations of the branch that was taken with their results, including those of nested transactions."""
         steps = self.operations_on_failure if response.failure else self.operations_on_success
         for step, result in zip(steps or (), response.results or (), strict=False):
             if step.txn and result.txn:
-                yield from step.txn.executed(result.txn)
+                yield from step.txn.iter_executed(result.txn)
             else:
                 yield step, result
 
@@ -216,13 +216,13 @@ class Operation(
     end: int
     client: int = 0
 
-    def reads(self) -> Iterator[tuple[Range, Result]]:
+    def iter_reads(self) -> Iterator[tuple[Range, Result]]:
         """Yield the reads with their results, including those within a transaction."""
         request = self.request
         response = self.answer
         if request.range is not None and response.range is not None:
             yield request.range, response.range
         elif request.txn is not None and response.txn is not None:
-            for step, result in request.txn.executed(response.txn):
+            for step, result in request.txn.iter_executed(response.txn):
                 if step.range and step.type == RANGE:
                     yield step.range, result

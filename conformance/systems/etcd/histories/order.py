@@ -33,12 +33,12 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     TxnAnswer,
     Value,
 )
-from kubeproof.conformance.systems.etcd.histories.store import Changes, Store, Wrong
+from kubeproof.conformance.systems.etcd.histories.store import Changes, Store, WrongResponse
 
 OPERATIONS_BETWEEN_LIMITS = 1024
 MOST_CHOICES = 200
 """The number of choice points that are kept for backtracking. A wrong choice is usually a recent one."""
-MOST_RETURNS = 2_000
+MOST_BACKTRACKS = 2_000
 
 Evidence = Mapping[int, Mapping[str, Value | None]]
 """What is known of revisions: the value that each key got, or None where it was deleted."""
@@ -49,7 +49,7 @@ MANY_REVISIONS = 1_000
 """In a shared store, a gap of more unknown revisions than this is skipped in one step."""
 
 
-class Begin(NamedTuple):
+class InitialStore(NamedTuple):
     """The store at the start of a history, which has none of the recorded keys yet.
 
     If it `is_shared`, unrecorded clients write other keys. `expiring` are the leases that may expire.
@@ -60,7 +60,7 @@ class Begin(NamedTuple):
     expiring: frozenset[int] = frozenset()
 
 
-class Taken(NamedTuple):
+class OrderedOperation(NamedTuple):
     """An operation in the linearization, with its changes.
 
     `place` is its sort key: twice its revision, plus 1 if it changes nothing. So `place // 2` is the revision.
@@ -100,9 +100,9 @@ class Undecided(Exception):
     """The search ended early; the message says why."""
 
 
-def order_of(
-    operations: Sequence[Operation], unknown: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits
-) -> list[Taken]:
+def find_order(
+    operations: Sequence[Operation], unknown: Sequence[Operation], evidence: Evidence, begin: InitialStore, limits: Limits
+) -> list[OrderedOperation]:
     """Order the operations that have a response, together with those of `unknown` outcome that have created a revision.
 
     Raises Conflict if the responses and the evidence allow no order, and Undecided or LimitReached if the search ends early.
@@ -114,10 +114,10 @@ def order_of(
         if search.at == len(operations):
             break
         try:
-            search.take()
+            search.advance()
         except Conflict as conflict:
             first_conflict = first_conflict or conflict
-            search.go_back(first_conflict)
+            search.backtrack(first_conflict)
         if number % OPERATIONS_BETWEEN_LIMITS == 0:
             limits.check()
     taken = sorted(search.taken, key=lambda entry: entry[:2])  # leases without keys are among the reads
@@ -125,14 +125,14 @@ def order_of(
     return taken
 
 
-def confirm(taken: Iterable[Taken], store: Store) -> None:
+def confirm(taken: Iterable[OrderedOperation], store: Store) -> None:
     """Replay an order from the start, independently of the search. Raises Conflict if it is wrong."""
     for entry in taken:
         operation = entry.operation
         response = None if operation.end == NEVER else operation.answer
         try:
-            store.commit(operation.request, store.changes(operation.request, response))
-        except Wrong as wrong:
+            store.commit(operation.request, store.compute_changes(operation.request, response))
+        except WrongResponse as wrong:
             raise Conflict(str(wrong), operation, revision=wrong.revision) from None
         if response is not None and response.revision != store.revision:
             raise Conflict(f"it returns revision {response.revision}, but the store is at {store.revision}", operation)
@@ -158,11 +158,11 @@ class _Search:
         unknown: Sequence[Operation],
         evidence: Evidence,
         *,
-        begin: Begin,
+        begin: InitialStore,
     ) -> None:
         self.at = 0
         self._begin = begin
-        self.taken: list[Taken] = []
+        self.taken: list[OrderedOperation] = []
         self._store = store
         sort_keys = sorted((op.answer.revision, rank(op), op.call, index) for index, op in enumerate(operations))
         self._ordered = [operations[index] for *_, index in sort_keys]
@@ -179,42 +179,42 @@ class _Search:
         for operation in unknown:
             if _deletes_range(operation.request.txn):
                 continue
-            for key in changed_keys(operation):
+            for key in list_written_keys(operation):
                 self._by_key[key].append(operation)
         self._used: set[int] = set()
         self._choices: list[_Choice] = []
         self._has_forgotten = False
         self._returns = 0
 
-    def take(self) -> None:
+    def advance(self) -> None:
         """Append the next operation to the order, or first fill a gap in the revisions before it. Raises Conflict."""
         operation = self._ordered[self.at]
         revision = operation.answer.revision
         kind = self._ranks[self.at]
         revision_before = revision if kind == READS else revision - 1
         if self._store.revision < revision_before:
-            self._choose(self._candidates())
+            self._choose(self._generate_candidates())
             return
         try:
-            changes = self._store.changes(operation.request, operation.answer)
-        except Wrong as wrong:
+            changes = self._store.compute_changes(operation.request, operation.answer)
+        except WrongResponse as wrong:
             raise Conflict(str(wrong), operation, revision=wrong.revision) from None
         if kind == MAY_WRITE and self._store.revision < revision:
-            self._choose(chain(self._ended_leases(revision), self._candidates()))
+            self._choose(chain(self._generate_revocations(revision), self._generate_candidates()))
             return
         revision_after = self._store.revision + 1 if changes else self._store.revision
         if revision_after != revision:
             raise Conflict(f"it has made revision {revision}, which another request has made", operation)
-        if self._choices and changes and not _has(changes, self._evidence.get(revision, {})):
+        if self._choices and changes and not _matches_evidence(changes, self._evidence.get(revision, {})):
             raise Conflict("watches deliver other changes", operation, revision=revision)  # an earlier guess was wrong
         self._commit(operation, changes)
 
-    def go_back(self, first: Conflict) -> None:
+    def backtrack(self, first: Conflict) -> None:
         """Return to the last choice, and choose otherwise. Raises `first` if there is none, and Undecided."""
         self._returns += 1
         if not self._choices and not self._has_forgotten:
             raise first
-        if not self._choices or self._returns > MOST_RETURNS:
+        if not self._choices or self._returns > MOST_BACKTRACKS:
             raise Undecided(f"too many requests without a response may have made some revisions; {first}")
         self.at, taken, self._store, others = self._choices.pop()
         self._used.difference_update(id(entry.operation) for entry in self.taken[taken:])
@@ -235,29 +235,33 @@ class _Search:
                 self._has_forgotten = True
         self._commit(*chosen)
 
-    def _ended_leases(self, revision: int) -> Iterator[tuple[Operation, Changes]]:
+    def _generate_revocations(self, revision: int) -> Iterator[tuple[Operation, Changes]]:
         """Yield the revocations of leases that return this revision and may have created it. Each is moved to the front."""
         for at in range(self.at, len(self._ordered)):
             operation = self._ordered[at]
             if self._ranks[at] != MAY_WRITE or operation.answer.revision != revision:
                 return
-            changes = self._store.changes(operation.request, operation.answer)
-            if changes and _has(changes, self._wanted(revision)) and operation.call <= self._latest_calls[self.at]:
+            changes = self._store.compute_changes(operation.request, operation.answer)
+            if (
+                changes
+                and _matches_evidence(changes, self._get_evidence(revision))
+                and operation.call <= self._latest_calls[self.at]
+            ):
                 self._ordered[at] = self._ordered[self.at]
                 self._ordered[self.at] = operation
                 yield operation, changes
 
-    def _candidates(self) -> Iterator[tuple[Operation, Changes]]:
+    def _generate_candidates(self) -> Iterator[tuple[Operation, Changes]]:
         """Yield the requests without a response that can have created the next revision, with their changes."""
         revision = self._store.revision + 1
-        wanted = self._wanted(revision)
+        wanted = self._get_evidence(revision)
         latest_call = self._latest_calls[self.at]
         if self._begin.is_shared and not wanted:
-            yield self._writes_of_others(), {}
+            yield self._make_unrecorded_writes(), {}
         if not any(wanted.values()):  # An expiry only deletes keys.
             for lease in self._begin.expiring:
                 expiry = Operation(Request("leaseRevoke", lease_revoke=Lease(lease)), 0, Answer(), NEVER, SERVER)
-                if (changes := self._store.changes(expiry.request, None)) and changes.keys() >= wanted.keys():
+                if (changes := self._store.compute_changes(expiry.request, None)) and changes.keys() >= wanted.keys():
                     yield expiry, changes
         operations: Iterable[Operation] = self._unknown
         if wanted:
@@ -265,47 +269,47 @@ class _Search:
         for operation in operations:
             if id(operation) not in self._used and operation.call <= latest_call:
                 try:
-                    changes = self._store.changes(operation.request, None)
-                except Wrong:
+                    changes = self._store.compute_changes(operation.request, None)
+                except WrongResponse:
                     continue
-                if changes and _has(changes, wanted):
+                if changes and _matches_evidence(changes, wanted):
                     yield operation, changes
 
-    def _wanted(self, revision: int) -> Mapping[str, Value | None]:
+    def _get_evidence(self, revision: int) -> Mapping[str, Value | None]:
         """Return the known changes of a revision. It may have changed further keys."""
-        return self._evidence.get(revision) or self._shown.get(revision, {})
+        return self._evidence.get(revision) or self._read_evidence.get(revision, {})
 
-    def _writes_of_others(self) -> Operation:
+    def _make_unrecorded_writes(self) -> Operation:
         """Return a stand-in for one write of an unrecorded client or, in a long gap, for all up to the next evidence."""
         first = self._store.revision + 1
         last = self._ordered[self.at].answer.revision - 1
         if last - first > MANY_REVISIONS:
-            last = min((known - 1 for known in chain(self._evidence, self._shown) if first < known <= last), default=last)
+            last = min((known - 1 for known in chain(self._evidence, self._read_evidence) if first < known <= last), default=last)
         else:
             last = first
         return Operation(Request(OTHERS, compact=Compact(last)), 0, Answer(), NEVER)
 
     @cached_property
-    def _shown(self) -> Evidence:
-        return shown_by_reads(self._ordered)
+    def _read_evidence(self) -> Evidence:
+        return collect_read_evidence(self._ordered)
 
     def _commit(self, operation: Operation, changes: Changes) -> None:
         self._store.commit(operation.request, changes)
         position = 2 * self._store.revision
         if not changes:
             position += 1
-        self.taken.append(Taken(position, operation.call, operation, changes))
+        self.taken.append(OrderedOperation(position, operation.call, operation, changes))
         if operation is self._ordered[self.at]:
             self.at += 1
         else:
             self._used.add(id(operation))
 
 
-def shown_by_reads(operations: Iterable[Operation]) -> Evidence:
+def collect_read_evidence(operations: Iterable[Operation]) -> Evidence:
     """Return the changes that reads of the latest state reveal. Reads of past revisions are checked separately."""
     found: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
     for operation in operations:
-        for wanted, result in operation.reads():
+        for wanted, result in operation.iter_reads():
             if wanted.revision:
                 continue
             for pair in result.pairs or ():
@@ -314,7 +318,7 @@ def shown_by_reads(operations: Iterable[Operation]) -> Evidence:
     return found
 
 
-def _has(changes: Changes, wanted: Mapping[str, Value | None]) -> bool:
+def _matches_evidence(changes: Changes, wanted: Mapping[str, Value | None]) -> bool:
     """Return whether the changes include all that are known to have happened."""
     for key, value in wanted.items():
         pair = changes.get(key)
@@ -337,11 +341,11 @@ def check_time(ordered: Iterable[Operation]) -> None:
             latest = operation
 
 
-def changed_keys(operation: Operation) -> Iterator[str]:
+def list_written_keys(operation: Operation) -> Iterator[str]:
     """Yield the keys that a transaction may change."""
     if not operation.request.txn:
         return
-    for step in operation.request.txn.steps():
+    for step in operation.request.txn.iter_steps():
         if step.put is not None and step.type == PUT:
             yield step.put.key
         elif step.delete is not None and step.type == DELETE:
@@ -349,10 +353,10 @@ def changed_keys(operation: Operation) -> Iterator[str]:
 
 
 def _deletes_range(txn: Txn | None) -> bool:
-    return txn is not None and any(step.delete is not None and step.delete.end != "" for step in txn.steps())
+    return txn is not None and any(step.delete is not None and step.delete.end != "" for step in txn.iter_steps())
 
 
-def by_revision(operations: Iterable[Operation]) -> list[Operation]:
+def sort_by_revision(operations: Iterable[Operation]) -> list[Operation]:
     """Sort operations by the revisions in their responses. At each revision, the write comes before the reads."""
     return sorted(operations, key=lambda operation: (operation.answer.revision, rank(operation), operation.call))
 

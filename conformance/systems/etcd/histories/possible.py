@@ -39,19 +39,19 @@ from kubeproof.conformance.systems.etcd.histories.order import (
     READS,
     WRITES,
     Conflict,
-    by_revision,
     check_time,
     rank,
+    sort_by_revision,
 )
-from kubeproof.conformance.systems.etcd.histories.store import difference, next_pair
+from kubeproof.conformance.systems.etcd.histories.store import describe_difference, make_next_pair
 
 Possible = set[Pair | None]
 """The pairs that a key may have. None stands for an absent key."""
 
 
-def contradiction(answered: Sequence[Operation], unknown: Sequence[Operation], limits: Limits) -> Conflict | None:
+def find_contradiction(answered: Sequence[Operation], unknown: Sequence[Operation], limits: Limits) -> Conflict | None:
     """Return a contradiction between the responses, if there is a certain one."""
-    ordered = by_revision(answered)
+    ordered = sort_by_revision(answered)
     try:
         check_all(PossibleStore(unknown), ordered, limits)
     except Conflict as conflict:
@@ -80,7 +80,7 @@ def check_all(store: PossibleStore, ordered: Sequence[Operation], limits: Limits
         store.take(operation, revision)
 
 
-def no_request(revision: int, following: Operation) -> Conflict:
+def make_gap_conflict(revision: int, following: Operation) -> Conflict:
     """Return the conflict of an operation that follows a revision which no request can have created."""
     return Conflict(f"no request can have made revision {revision}, which precedes it", following)
 
@@ -103,7 +103,7 @@ class PossibleStore:
         self._calls = sorted(op.call for op in unknown)
         self._effects: defaultdict[str, list[_Effect]] = defaultdict(list)
         for operation in unknown:
-            for effect in _effects(operation):
+            for effect in _list_effects(operation):
                 self._effects[effect.key].append(effect)
         self._ends = [(op.call, op.request.lease_revoke.lease_id) for op in unknown if op.request.lease_revoke]
 
@@ -111,7 +111,7 @@ class PossibleStore:
         """Advance to a revision by requests without a response that were called no later than `latest_call`."""
         usable = bisect_right(self._calls, latest_call)
         if revision - self.revision > usable:
-            raise no_request(self.revision + 1, following)
+            raise make_gap_conflict(self.revision + 1, following)
         while self.revision < revision:
             self.change(self.revision + 1, latest_call)
 
@@ -122,7 +122,7 @@ class PossibleStore:
             before = self.pairs[key]
             versions = {pair and (pair.version, pair.created): pair for pair in before}  # the next pair depends on no more
             before |= {
-                next_pair(pair, key, value, revision, lease)
+                make_next_pair(pair, key, value, revision, lease)
                 for call, _, value, lease in effects
                 if call <= latest_call
                 for pair in versions.values()
@@ -152,16 +152,16 @@ class PossibleStore:
         """Return whether a condition may have the `expected` result for a pair."""
         return condition.holds(pair) == expected
 
-    def difference(self, pair: Pair | None, shown: Pair | None, *, keys_only: bool) -> str:
+    def describe_difference(self, pair: Pair | None, shown: Pair | None, *, keys_only: bool) -> str:
         """Return why a response cannot contain `shown` if the store has `pair`, or an empty string if it can."""
-        return difference(pair, shown, keys_only=keys_only)
+        return describe_difference(pair, shown, keys_only=keys_only)
 
     def _compare(self, operation: Operation, txn: Txn, response: TxnAnswer) -> None:
         conditions = txn.conditions or ()
         if response.failure and len(conditions) != 1:
             return  # The response does not tell which condition has failed.
         for condition in conditions:
-            reason = _say(f"the condition on {condition.key} {'holds' if response.failure else 'does not hold'}")
+            reason = _make_constant_reason(f"the condition on {condition.key} {'holds' if response.failure else 'does not hold'}")
             self.keep(operation, condition.key, partial(self.may_hold, condition, not response.failure), reason)
 
     def _run(self, operation: Operation, txn: Txn, response: TxnAnswer) -> None:
@@ -178,16 +178,16 @@ class PossibleStore:
 
     def _put(self, put: Put) -> None:
         pairs = self.pairs[put.key]
-        self.pairs[put.key] = {next_pair(pair, put.key, put.value, self.revision, put.lease_id) for pair in pairs}
+        self.pairs[put.key] = {make_next_pair(pair, put.key, put.value, self.revision, put.lease_id) for pair in pairs}
 
     def _delete(self, operation: Operation, delete: Delete, result: Result) -> None:
         if not delete.end:
             existed = result.deleted > 0
-            wrong = _say(
+            wrong = _make_constant_reason(
                 f"{delete.key} is {'' if existed else 'not '}deleted, but it {'did not exist' if existed else 'existed'}"
             )
             self.keep(operation, delete.key, lambda pair: (pair is not None) == existed, wrong)
-        for key in self._selected(delete.key, delete.end):
+        for key in self._select_keys(delete.key, delete.end):
             self.pairs[key] = {None}
 
     def read(self, operation: Operation, wanted: Range, result: Result) -> None:
@@ -196,12 +196,12 @@ class PossibleStore:
             return
         returned = {pair.key: pair for pair in result.pairs or ()}
         last = max(returned, default="") if wanted.limit and len(returned) >= wanted.limit else None
-        for key in sorted({*self._selected(wanted.start, wanted.end), *returned}):
+        for key in sorted({*self._select_keys(wanted.start, wanted.end), *returned}):
             if last is None or key <= last:
-                reason = partial(self.difference, shown=returned.get(key), keys_only=wanted.keys_only)
+                reason = partial(self.describe_difference, shown=returned.get(key), keys_only=wanted.keys_only)
                 self.keep(operation, key, partial(_is_empty, reason), reason)
 
-    def _selected(self, start: str, end: str) -> list[str]:
+    def _select_keys(self, start: str, end: str) -> list[str]:
         return [key for key in self.pairs if start <= key and (key < end or end == ALL)] if end else [start]
 
     def keep(self, operation: Operation, key: str, is_right: Callable[[Pair | None], bool], wrong: Reason) -> None:
@@ -218,7 +218,7 @@ Reason = Callable[[Pair | None], str]
 """Why an operation excludes a pair."""
 
 
-def _say(text: str) -> Reason:
+def _make_constant_reason(text: str) -> Reason:
     return lambda _: text
 
 
@@ -226,13 +226,13 @@ def _is_empty(wrong: Reason, pair: Pair | None) -> bool:
     return not wrong(pair)
 
 
-def _effects(operation: Operation) -> Iterator[_Effect]:
+def _list_effects(operation: Operation) -> Iterator[_Effect]:
     if operation.request.txn is not None:
-        yield from _effects_of(operation.call, operation.request.txn)
+        yield from _list_txn_effects(operation.call, operation.request.txn)
 
 
-def _effects_of(call: int, txn: Txn) -> Iterator[_Effect]:
-    for step in txn.steps():
+def _list_txn_effects(call: int, txn: Txn) -> Iterator[_Effect]:
+    for step in txn.iter_steps():
         if step.put is not None and step.type == PUT:
             yield _Effect(call, step.put.key, step.put.value, step.put.lease_id)
         elif step.delete is not None and step.type == DELETE:

@@ -2,7 +2,7 @@
 
 Each guarantee is a function whose name is the id of the property in results. It gets the client history and what is `Known`
 about the store, above all its state at every revision (timeline.py), and yields the responses that violate it. judge.py runs
-all of `PROMISES`, which includes those of watches.py, expiry.py and causality.py.
+all of `GUARANTEES`, which includes those of watches.py, expiry.py and causality.py.
 """
 
 from __future__ import annotations
@@ -23,60 +23,60 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     Result,
 )
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.store import Store, Wrong, compare_read, difference
+from kubeproof.conformance.systems.etcd.histories.store import Store, WrongResponse, compare_read, describe_difference
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
-from kubeproof.conformance.systems.etcd.histories.watches import WATCH_PROMISES, Broken, Known
-from kubeproof.conformance.systems.etcd.histories.watches import Promise as WatchPromise
+from kubeproof.conformance.systems.etcd.histories.watches import WATCH_GUARANTEES, Broken, Known
+from kubeproof.conformance.systems.etcd.histories.watches import WatchGuarantee as WatchPromise
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent
 
-Promise = Callable[[Recording, Known], Iterator[Broken]]
+Guarantee = Callable[[Recording, Known], Iterator[Broken]]
 
 
 def serializable_revision(recording: Recording, known: Known) -> Iterator[Broken]:
     """A read at a past revision returns the state of that revision."""
     for operation in recording.operations:
-        for wanted, result in operation.reads():
+        for wanted, result in operation.iter_reads():
             if wanted.revision:
-                yield from _wrong_state(operation, wanted, result, known.timeline)
+                yield from _check_read(operation, wanted, result, known.timeline)
 
 
 def serializable_stale(recording: Recording, known: Known) -> Iterator[Broken]:
     """A serializable read returns a state of the store: that of the requested revision, or else of the one in its response."""
     for operation in recording.stale_reads:
         revision = operation.answer.revision
-        for wanted, result in operation.reads():
-            yield from _wrong_state(operation, wanted, result, known.timeline)
+        for wanted, result in operation.iter_reads():
+            yield from _check_read(operation, wanted, result, known.timeline)
         if operation.request.txn and revision <= known.timeline.last and known.timeline.is_certain(revision):
             try:  # This checks the conditions of the transaction.
-                Store(revision, known.timeline.range("", ALL, revision)).changes(operation.request, operation.answer)
-            except Wrong as wrong:
+                Store(revision, known.timeline.get_range("", ALL, revision)).compute_changes(operation.request, operation.answer)
+            except WrongResponse as wrong:
                 yield Broken(operation, f"at revision {revision}, {wrong}")
 
 
-def _wrong_state(operation: Operation, wanted: Range, result: Result, timeline: Timeline) -> Iterator[Broken]:
+def _check_read(operation: Operation, wanted: Range, result: Result, timeline: Timeline) -> Iterator[Broken]:
     revision = wanted.revision or operation.answer.revision
     if revision > operation.answer.revision:
         yield Broken(operation, f"revision {revision} is read, but the store was at {operation.answer.revision}")
     elif revision <= min(timeline.last, timeline.ordered):
         try:
             if timeline.is_certain(revision):
-                compare_read(wanted, timeline.range(wanted.start, wanted.end, revision), result)
+                compare_read(wanted, timeline.get_range(wanted.start, wanted.end, revision), result)
             else:
                 _compare_known(wanted, result, timeline, revision)
-        except Wrong as wrong:
+        except WrongResponse as wrong:
             yield Broken(operation, f"at revision {revision}, {wrong}")
 
 
 def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: int) -> None:
-    """Compare only the keys whose state does not depend on revisions that no client has observed. Raises Wrong."""
+    """Compare only the keys whose state does not depend on revisions that no client has observed. Raises WrongResponse."""
     returned = {pair.key: Pair(pair.key, pair.value, pair.mod_revision, NO_VERSION) for pair in result.pairs or ()}
     is_whole = len(returned) == result.count
-    existing = [pair.key for pair in timeline.range(wanted.start, wanted.end, revision)] if is_whole else ()
+    existing = [pair.key for pair in timeline.get_range(wanted.start, wanted.end, revision)] if is_whole else ()
     for key in sorted({*returned, *existing}):
         if not timeline.is_known(key, revision):
             continue
-        if problem := difference(timeline.pair(key, revision), returned.get(key), keys_only=wanted.keys_only):
-            raise Wrong(problem)
+        if problem := describe_difference(timeline.get_pair(key, revision), returned.get(key), keys_only=wanted.keys_only):
+            raise WrongResponse(problem)
 
 
 def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
@@ -121,7 +121,7 @@ def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
     """An open watch delivers each change within some seconds."""
     for watch in recording.awaited:
         delivered = max((response.revision for response in watch.responses or ()), default=watch.first - 1)
-        for revision, changes in known.timeline.between(delivered + 1, recording.settled):
+        for revision, changes in known.timeline.iter_changes(delivered + 1, recording.settled):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(
                     watch,
@@ -130,13 +130,13 @@ def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
                 break
 
 
-def _of_watches(guarantee: WatchPromise, recording: Recording, known: Known) -> Iterator[Broken]:
+def _check_each_watch(guarantee: WatchPromise, recording: Recording, known: Known) -> Iterator[Broken]:
     for watch in recording.watches:
         if watch.responses:
             yield from guarantee(watch, known)
 
 
-OTHER_PROMISES: tuple[Promise, ...] = (
+OTHER_GUARANTEES: tuple[Guarantee, ...] = (
     watch_alive,
     lease_kept,
     leases_end,
@@ -148,8 +148,8 @@ OTHER_PROMISES: tuple[Promise, ...] = (
     revision_causal,
 )
 
-PROMISES: dict[str, Promise] = {
-    **{promise.__name__: partial(_of_watches, promise) for promise in WATCH_PROMISES},
-    **{promise.__name__: promise for promise in OTHER_PROMISES},
+GUARANTEES: dict[str, Guarantee] = {
+    **{promise.__name__: partial(_check_each_watch, promise) for promise in WATCH_GUARANTEES},
+    **{promise.__name__: promise for promise in OTHER_GUARANTEES},
 }
 """All checks by the id of their property. The reader of Runs checks two more itself (`Recording.compared`)."""

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
-from kubeproof.conformance.systems.etcd.histories.order import Begin
+from kubeproof.conformance.systems.etcd.histories.order import InitialStore
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
@@ -31,7 +31,7 @@ class Recording(NamedTuple):
     """Whether every request changed at most one key."""
     place: Callable[[Operation | Response | Watch], tuple[str, int | None]]
     """Returns the file and the line of a recorded item."""
-    begin: Begin = Begin()
+    begin: InitialStore = InitialStore()
     renewals: Mapping[int, Sequence[tuple[int, int]]] = {}
     """When each lease was granted or renewed, and until when it lives at least; both in milliseconds."""
     deadlines: Mapping[int, Sequence[Deadline]] = {}

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.etcd.histories.compactions import Revisions
+from kubeproof.conformance.systems.etcd.histories.compactions import RevisionBounds
 from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response
@@ -25,13 +25,13 @@ class Cancellation(NamedTuple):
     revision: int
 
 
-def compacted_until(operations: Sequence[Operation], time: int = NEVER) -> int:
+def find_highest_compaction(operations: Sequence[Operation], time: int = NEVER) -> int:
     """Return the highest revision at which a client may have compacted the store by some time."""
     sent = (operation for operation in operations if operation.call <= time and not operation.answer.client_error)
     return max((operation.request.compact.revision for operation in sent if operation.request.compact), default=0)
 
 
-def unjustified(
+def find_unjustified_errors(
     rejected: Sequence[Operation], canceled: Sequence[Cancellation], operations: Sequence[Operation]
 ) -> Iterator[Broken]:
     """Yield the reads that were `rejected` and the watches that were `canceled` without a cause among the operations.
@@ -39,17 +39,17 @@ def unjustified(
     The error of a read is COMPACTED or FUTURE.
     """
     compactions = [op for op in operations if op.request.compact]
-    revisions = Revisions.of([op for op in operations if op.end != NEVER and op.answer.revision > 0])
+    revisions = RevisionBounds.from_operations([op for op in operations if op.end != NEVER and op.answer.revision > 0])
     for op in rejected:
         request = op.request
-        ranges = [step.range for step in request.txn.steps()] if request.txn else [request.range]
+        ranges = [step.range for step in request.txn.iter_steps()] if request.txn else [request.range]
         past = [wanted for wanted in ranges if wanted is not None and wanted.revision]
         if op.answer.client_error == COMPACTED:
-            compacted = compacted_until(compactions, op.end)
+            compacted = find_highest_compaction(compactions, op.end)
             if not any(wanted.revision < compacted for wanted in past):
                 yield Broken(op, "a read is rejected as compacted, but no client had compacted a later revision")
         else:
-            reached = revisions.during(op.call, op.end)[0]
+            reached = revisions.find_bounds(op.call, op.end)[0]
             if not any(wanted.serializable or wanted.revision > reached for wanted in past):
                 yield Broken(op, f"a read is rejected as one of the future, but the store had reached revision {reached}")
     for response, time, start, revision in canceled:

@@ -20,13 +20,13 @@ from typing import Any, TypeVar
 import msgspec
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explained, read_text
+from kubeproof.conformance.run.ndjson import explain_validation_error, read_text
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, PUT, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.timeline import logged
-from kubeproof.conformance.systems.etcd.histories.wal import logged_requests
-from kubeproof.conformance.systems.etcd.histories.watches import events_of
+from kubeproof.conformance.systems.etcd.histories.timeline import replay_log
+from kubeproof.conformance.systems.etcd.histories.wal import read_committed_requests
+from kubeproof.conformance.systems.etcd.histories.watches import iter_events
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 
 Item = TypeVar("Item")
@@ -38,46 +38,48 @@ class _Traffic(msgspec.Struct):
     expect_unique_revision: bool = msgspec.field(name="expectuniquerevision", default=False)
 
 
-def files_of(folder: Path, name: str) -> list[Path]:
+def find_client_files(folder: Path, name: str) -> list[Path]:
     """Return the file with this name of each client, compressed or not."""
     paths = (client / variant for client in folder.glob("client-*") for variant in (name, f"{name}.gz"))
     return sorted(path for path in paths if path.is_file())
 
 
-def report_files(folder: Path) -> list[Path]:
+def list_report_files(folder: Path) -> list[Path]:
     """Return the files that `read_report` knows, whether or not they all exist."""
-    clients = [path for name in ("operations.json", "serializable.json", "watch.json") for path in files_of(folder, name)]
-    return [*clients, *_log_files(folder), folder / "traffic.json"]
+    clients = [
+        path for name in ("operations.json", "serializable.json", "watch.json") for path in find_client_files(folder, name)
+    ]
+    return [*clients, *_find_log_files(folder), folder / "traffic.json"]
 
 
 def read_report(folder: Path, limits: Limits) -> Recording:
     """Read a folder. Raises InvalidInput."""
-    locations = _Places()
+    locations = _Locations()
 
-    def of_clients(name: str, type_: type[Item]) -> list[Item]:
+    def read_client_files(name: str, type_: type[Item]) -> list[Item]:
         found: list[Item] = []
-        for path in files_of(folder, name):
+        for path in find_client_files(folder, name):
             objects = read_objects(str(path), type_, limits)
             locations.files[str(path)] = objects
             found += objects
         return found
 
-    saved = _saved_log(folder)
-    log = logged_requests(folder, limits) if saved is None else read_objects(str(saved), Request, limits)
-    operations = of_clients("operations.json", Operation)
-    stale_reads = of_clients("serializable.json", Operation)
-    watches = of_clients("watch.json", Watch)
+    saved = _find_saved_log(folder)
+    log = read_committed_requests(folder, limits) if saved is None else read_objects(str(saved), Request, limits)
+    operations = read_client_files("operations.json", Operation)
+    stale_reads = read_client_files("serializable.json", Operation)
+    watches = read_client_files("watch.json", Watch)
     for watch in watches:
-        for response, event in events_of(watch):
+        for response, event in iter_events(watch):
             if event.type not in (PUT, DELETE):
                 raise InvalidInput(
                     *locations(response), f"Events.Type: expected {PUT} or {DELETE}, got {shortened(event.type)!r}"
                 )
     return Recording(
-        _judged(operations, locations),
-        _judged(stale_reads, locations),
+        _select_checkable(operations, locations),
+        _select_checkable(stale_reads, locations),
         watches,
-        None if log is None else logged(log),
+        None if log is None else replay_log(log),
         has_unique_revisions(folder, limits),
         locations,
     )
@@ -85,15 +87,15 @@ def read_report(folder: Path, limits: Limits) -> Recording:
 
 def has_log(folder: Path) -> bool:
     """Return whether a report has the committed requests in the order of the log."""
-    return bool(_log_files(folder))
+    return bool(_find_log_files(folder))
 
 
-def _log_files(folder: Path) -> list[Path]:
-    saved = _saved_log(folder)
+def _find_log_files(folder: Path) -> list[Path]:
+    saved = _find_saved_log(folder)
     return [saved] if saved else [*folder.glob("server-*/member/wal/*.wal*")]
 
 
-def _saved_log(folder: Path) -> Path | None:
+def _find_saved_log(folder: Path) -> Path | None:
     return next((path for path in (folder / "persisted.json", folder / "persisted.json.gz") if path.is_file()), None)
 
 
@@ -103,20 +105,20 @@ def has_unique_revisions(folder: Path, limits: Limits) -> bool:
     return traffic.is_file() and any(entry.expect_unique_revision for entry in read_objects(str(traffic), _Traffic, limits))
 
 
-def _judged(operations: list[Operation], locations: _Places) -> list[Operation]:
+def _select_checkable(operations: list[Operation], locations: _Locations) -> list[Operation]:
     """Drop failed reads and defragmentations, which tell nothing. Any other failed operation gets the end NEVER."""
     checkable = []
     for operation in operations:
         if operation.answer.error:
             operation.end = NEVER
         if operation.request.type != "defragment" and not (operation.answer.error and operation.request.range):
-            if not operation.answer.error and (problem := _incomplete(operation)):
+            if not operation.answer.error and (problem := _find_missing_field(operation)):
                 raise InvalidInput(*locations(operation), problem)
             checkable.append(operation)
     return checkable
 
 
-def _incomplete(operation: Operation) -> str:
+def _find_missing_field(operation: Operation) -> str:
     """Return the error message for a completed operation that lacks what every recorder writes, or an empty string."""
     request = operation.request
     response = operation.answer
@@ -136,7 +138,7 @@ def _incomplete(operation: Operation) -> str:
     return "" if response.revision > 0 else f"Output.Revision: expected at least 1, got {response.revision}"
 
 
-class _Places:
+class _Locations:
     """Maps an item of a report to its file, and to the first line of the JSON object that contains it."""
 
     def __init__(self) -> None:
@@ -144,7 +146,7 @@ class _Places:
 
     def __call__(self, item: Operation | Response | Watch) -> tuple[str, int | None]:
         path, number = self._numbers[id(item)]
-        return path, self._lines(path)[number]
+        return path, self._find_first_lines(path)[number]
 
     @cached_property
     def _numbers(self) -> dict[int, tuple[str, int]]:
@@ -159,8 +161,8 @@ class _Places:
         return found
 
     @lru_cache  # noqa: B019
-    def _lines(self, path: str) -> list[int]:
-        return [line for line, _ in _begins(read_text(path).decode())]
+    def _find_first_lines(self, path: str) -> list[int]:
+        return [line for line, _ in _find_object_starts(read_text(path).decode())]
 
 
 def read_objects(path: str, type_: type[Item], limits: Limits) -> list[Item]:
@@ -169,17 +171,17 @@ def read_objects(path: str, type_: type[Item], limits: Limits) -> list[Item]:
     try:
         return msgspec.json.Decoder(type_).decode_lines(text) if text.strip() else []
     except (ValueError, RecursionError) as error:
-        raise _located(path, text, type_, error) from error
+        raise _locate_error(path, text, type_, error) from error
 
 
-def _located(path: str, text: bytes, type_: type, error: Exception) -> InvalidInput:
+def _locate_error(path: str, text: bytes, type_: type, error: Exception) -> InvalidInput:
     """Find the object that cannot be decoded."""
     try:
-        for line, raw in numbered(text.decode()):
+        for line, raw in split_objects(text.decode()):
             try:
                 msgspec.json.decode(raw, type=type_)
             except msgspec.ValidationError as problem:
-                return InvalidInput(path, line, explained(str(problem), type_))
+                return InvalidInput(path, line, explain_validation_error(str(problem), type_))
     except json.JSONDecodeError as problem:
         return InvalidInput(path, problem.lineno, f"expected JSON objects: {problem.msg}")
     except (ValueError, RecursionError) as problem:
@@ -187,18 +189,18 @@ def _located(path: str, text: bytes, type_: type, error: Exception) -> InvalidIn
     return InvalidInput(path, None, f"expected JSON objects: {error}")
 
 
-def numbered(text: str) -> Iterator[tuple[int, str]]:
+def split_objects(text: str) -> Iterator[tuple[int, str]]:
     """Yield the first line and the text of each object of a stream."""
-    for (line, start), (_, end) in pairwise(chain(_begins(text), [(0, len(text))])):
+    for (line, start), (_, end) in pairwise(chain(_find_object_starts(text), [(0, len(text))])):
         yield line, text[start:end]
 
 
-def line_of(path: str, number: int) -> int:
+def find_object_line(path: str, number: int) -> int:
     """Return the first line of an object of a file. The first object has the number 0."""
-    return next(islice(_begins(read_text(path).decode()), number, None))[0]
+    return next(islice(_find_object_starts(read_text(path).decode()), number, None))[0]
 
 
-def _begins(text: str) -> Iterator[tuple[int, int]]:
+def _find_object_starts(text: str) -> Iterator[tuple[int, int]]:
     """Yield the line and the offset at which each object of a stream starts."""
     decode = json.JSONDecoder().raw_decode
     offset = 0

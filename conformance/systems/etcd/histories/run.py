@@ -16,24 +16,29 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event as RunEvent
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline, Deadlines, Period, find_missed, list_alive
-from kubeproof.conformance.systems.etcd.histories.exchanges import answer_of, forget_versions, inner_revisions, request_of
+from kubeproof.conformance.systems.etcd.histories.exchanges import (
+    convert_request,
+    convert_response,
+    forget_versions,
+    list_inner_revisions,
+)
 from kubeproof.conformance.systems.etcd.histories.leases import Leases, Terms
 from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, NEVER, Answer, Operation, Request
-from kubeproof.conformance.systems.etcd.histories.order import WRITES, Begin, rank
+from kubeproof.conformance.systems.etcd.histories.order import WRITES, InitialStore, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.refusals import compacted_until, unjustified
+from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_compaction, find_unjustified_errors
 from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 
-SILENT_MS = 5_000
+DELIVERY_DEADLINE_MS = 5_000
 """The time within which an open watch must deliver a change."""
 OUTCOMES = ("resp", "err", "unknown")
 
@@ -42,20 +47,20 @@ def read_run(path: str, blocks: Iterator[bytes]) -> Recording:
     """Read a Run. Raises InvalidInput."""
     run = RunReader[RunEvent](path, RunEvent, blocks)
     options = run.header.options
-    begin = Begin(options["revision"], is_shared=True) if isinstance(options.get("revision"), int) else Begin()
+    begin = InitialStore(options["revision"], is_shared=True) if isinstance(options.get("revision"), int) else InitialStore()
     reader = _Reader(path, begin)
     with suppress(Incomplete):  # In a truncated Run, the requests in flight have an unknown outcome.
         for first, events in run.blocks():
             for line, event in enumerate(events, first):
                 if event is not None:
                     reader.take_line(line, event)
-    return reader.recording()
+    return reader.finish()
 
 
 class _Reader:
     """Collects operations and watches, with line numbers as their times."""
 
-    def __init__(self, path: str, begin: Begin) -> None:
+    def __init__(self, path: str, begin: InitialStore) -> None:
         self._path = path
         self._begin = begin
         self._operations: list[Operation] = []
@@ -81,13 +86,13 @@ class _Reader:
     def take_line(self, line: int, event: RunEvent) -> None:
         """Process the event on a line. Raises InvalidInput."""
         try:
-            self._take(line, event)
+            self._dispatch(line, event)
         except msgspec.ValidationError as error:
-            raise InvalidInput(self._path, line, f"args: {explained(str(error), RunEvent)}") from error
+            raise InvalidInput(self._path, line, f"args: {explain_validation_error(str(error), RunEvent)}") from error
         except CannotBeJudged as error:
             raise InvalidInput(self._path, line, f"args.{error}") from error
 
-    def _take(self, line: int, event: RunEvent) -> None:
+    def _dispatch(self, line: int, event: RunEvent) -> None:
         """Dispatch an event by its action. Those of members and faults only affect how long leases may live."""
         args = event.args or {}
         self._now = event.time_ms or self._now
@@ -104,15 +109,15 @@ class _Reader:
                     raise CannotBeJudged(f"actor: expected a request of {event.actor} before")
                 if sum(args.get(outcome) is not None for outcome in OUTCOMES) != 1:
                     raise CannotBeJudged("resp: expected exactly one of resp, err and unknown")
-                self._answer(event.actor, *called, line, args)
+                self._add_operation(event.actor, *called, line, args)
             case "watch_request":
-                self._watchers.request(event.actor, args.get("req"), line, self._now)
+                self._watchers.add_request(event.actor, args.get("req"), line, self._now)
             case "watch_response":
-                self._watchers.response(event.actor, args.get("resp"), line, self._now)
+                self._watchers.add_response(event.actor, args.get("resp"), line, self._now)
             case _:
                 self._deadlines.take_event(event.action, event.actor, args, self._now)
 
-    def _answer(self, actor: str, call: int, request: dict[str, Any], end: int, outcome: dict[str, Any]) -> None:
+    def _add_operation(self, actor: str, call: int, request: dict[str, Any], end: int, outcome: dict[str, Any]) -> None:
         """Add a request with its outcome, given by the lines and the arguments of their two events."""
         exchange: Exchange = msgspec.convert(
             {"op": request.get("op"), "req": request.get("req")}
@@ -121,19 +126,19 @@ class _Reader:
         )
         client = int("".join(filter(str.isdigit, actor)) or 0)
         is_unknown = outcome.get("unknown") is not None
-        response = Answer() if is_unknown else answer_of(exchange)
-        converted = request_of(exchange)
+        response = Answer() if is_unknown else convert_response(exchange)
+        converted = convert_request(exchange)
         self._exchanges.append((exchange, converted))
         self._places.append((call, end))
         self._times[end] = self._now
         self._times[call] = request["time"]
         self._deadlines.take_exchange(exchange, str(request.get("member")), request["time"], self._now)
         if left_ms := self._leases.take(exchange, converted, request["time"], self._now):
-            self._blame("lease_kept", end, f"the lease is reported as expired {left_ms} ms too early")
+            self._add_violation("lease_kept", end, f"the lease is reported as expired {left_ms} ms too early")
         operation = Operation(converted, call, response or Answer(), NEVER if is_unknown else end, client)
         is_stale = _may_be_stale(converted)
         if response is None:
-            self._reject(operation, exchange.err.msg if exchange.err else "")
+            self._record_rejection(operation, exchange.err.msg if exchange.err else "")
         elif converted.type == "lease" or (converted.compact and not is_unknown):
             header = exchange.resp and exchange.resp.header
             self._headers.append(Response(revision=header.revision if header else 0))
@@ -152,7 +157,7 @@ class _Reader:
         else:
             self._operations.append(operation)
 
-    def _reject(self, operation: Operation, message: str) -> None:
+    def _record_rejection(self, operation: Operation, message: str) -> None:
         for error in (COMPACTED, FUTURE):
             if error in message:
                 operation.answer.client_error = error
@@ -162,20 +167,20 @@ class _Reader:
     def _compare_headers(self, response: recorded.TxnResponse, operation: Operation) -> None:
         """Check the headers within a transaction. A put has its revision; other operations may have the one before its write."""
         revision = operation.answer.revision
-        for inner, is_put in inner_revisions(response):
+        for inner, is_put in list_inner_revisions(response):
             self._compared.setdefault("header_revision", [])
             lowest = revision - 1 if rank(operation) == WRITES and not is_put else revision
             if not lowest <= inner <= revision:
                 reason = f"a response within a transaction at revision {revision} has revision {inner} in its header"
-                self._blame("header_revision", operation.end, reason)
+                self._add_violation("header_revision", operation.end, reason)
 
     def _compare_terms(self) -> None:
         if self._leases.renewals:
             self._compared["lease_terms"] = []
         terms = Terms(self._exchanges)
         for (exchange, _), (_, line) in zip(self._exchanges, self._places, strict=True):
-            if problem := terms.problem(exchange):
-                self._blame("lease_terms", line, problem)
+            if problem := terms.find_problem(exchange):
+                self._add_violation("lease_terms", line, problem)
 
     def _compare_deadlines(self) -> dict[int, list[Deadline]]:
         """Check the responses that are no part of the order. Return the deadlines of the leases that no client has revoked."""
@@ -188,7 +193,7 @@ class _Reader:
             for lease in list_alive(exchange, is_current=self._deadlines.has_one_member):
                 if missed := find_missed(unreported.get(lease, ()), Period(self._times[call], self._times[end])):
                     del unreported[lease]
-                    self._blame("leases_end", end, f"lease {lease} still exists, although {missed.cause}")
+                    self._add_violation("leases_end", end, f"lease {lease} still exists, although {missed.cause}")
         last_ms = max(answered, default=0)
         return {
             lease: of_lease
@@ -196,7 +201,7 @@ class _Reader:
             if any(not deadline.is_revoked and deadline.due_ms < last_ms for deadline in of_lease)
         }
 
-    def recording(self) -> Recording:
+    def finish(self) -> Recording:
         """Return the whole history. Requests without a return get an unknown outcome."""
         for actor, (call, _) in [*self._calls.items()]:
             self.take_line(call, RunEvent(action="return", actor=actor, args={"unknown": "the recording ended"}))
@@ -211,9 +216,11 @@ class _Reader:
         if not is_shared:  # else others grant leases and compact, too
             self._compare_terms()
             if self._rejected or watchers.compactions:
-                self._compared["error_justified"] = [*unjustified(self._rejected, watchers.compactions, self._operations)]
+                self._compared["error_justified"] = [
+                    *find_unjustified_errors(self._rejected, watchers.compactions, self._operations)
+                ]
         deadlines = self._compare_deadlines() if self._leases.renewals else {}
-        long_ago = self._now - SILENT_MS
+        long_ago = self._now - DELIVERY_DEADLINE_MS
         return Recording(
             self._operations,
             self._stale,
@@ -226,18 +233,18 @@ class _Reader:
             deadlines=deadlines,
             times=self._times,
             compared=self._compared,
-            awaited=watchers.awaited_since(long_ago),
+            awaited=watchers.list_open_since(long_ago),
             settled=max((revision for time, revision in self._revisions if time < long_ago), default=0),
             remark=remark,
             received=lambda response: self._lines[id(response)],
             headers=[*self._headers, *watchers.confirmations],
-            compacted=NEVER if is_shared else compacted_until(self._operations),
+            compacted=NEVER if is_shared else find_highest_compaction(self._operations),
         )
 
     def _note(self, item: Operation | Response | Watch, line: int) -> None:
         self._lines[id(item)] = line
 
-    def _blame(self, guarantee: str, line: int, reason: str) -> None:
+    def _add_violation(self, guarantee: str, line: int, reason: str) -> None:
         """Record that the response on a line violates a guarantee."""
         broken = Broken(Response(), reason)
         self._compared.setdefault(guarantee, []).append(broken)

@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Struct
 
 from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.systems.etcd.histories.exchanges import pair_of
+from kubeproof.conformance.systems.etcd.histories.exchanges import convert_pair
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, NO_VERSION, PUT, Pair, Value
 from kubeproof.conformance.systems.etcd.histories.refusals import Cancellation
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Previous, Response, Watch, WatchRequest
@@ -44,7 +44,7 @@ class Watchers:
         self._versions: set[int] = set()
         """The versions of all pairs that watches have delivered."""
 
-    def request(self, actor: str, req: Any, line: int, now_ms: int) -> None:
+    def add_request(self, actor: str, req: Any, line: int, now_ms: int) -> None:
         """Process a request that a watcher has sent."""
         request = msgspec.convert(req, _WatchRequest)
         if request.cancel_request is not None:
@@ -59,7 +59,7 @@ class Watchers:
             self.watches.append(watch)
             self._note(watch, line)
 
-    def response(self, actor: str, resp: Any, line: int, now_ms: int) -> None:
+    def add_response(self, actor: str, resp: Any, line: int, now_ms: int) -> None:
         """Process a response that a watcher has received. Fragments are joined, as etcd's client does."""
         if actor not in self._open:
             raise CannotBeJudged(f"actor: expected a watch of {actor} before")
@@ -81,15 +81,15 @@ class Watchers:
         elif message.events and revision < 1:
             raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {revision}")
         elif message.fragment:
-            self._fragments.setdefault(actor, []).extend(map(_event, message.events))
+            self._fragments.setdefault(actor, []).extend(map(_convert_event, message.events))
             return
         else:
-            events = [*self._fragments.pop(actor, ()), *map(_event, message.events)]
+            events = [*self._fragments.pop(actor, ()), *map(_convert_event, message.events)]
             response = Response(events, not events, revision, now_ms)
             watch.responses.append(response)
         self._note(response, line)
 
-    def awaited_since(self, time_ms: int) -> list[Watch]:
+    def list_open_since(self, time_ms: int) -> list[Watch]:
         """Return the watches that have been open since before a time, and whose first revision is known."""
         watches = (self._open[actor] for actor, opened in self._awaited.items() if opened < time_ms)
         return [watch for watch in watches if watch.request.revision or watch.created or watch.responses]
@@ -115,7 +115,7 @@ def _strip_versions(event: Event) -> Event:
     return Event(event.type, event.key, value, event.revision, event.is_create, previous)
 
 
-def _event(event: recorded.WatchEvent) -> Event:
+def _convert_event(event: recorded.WatchEvent) -> Event:
     kv = event.kv
     before = event.prev_kv
     is_put = event.type == "PUT"
@@ -126,6 +126,6 @@ def _event(event: recorded.WatchEvent) -> Event:
         kv.mod_revision,
         is_put and kv.create_revision == kv.mod_revision,
         None if before is None else Previous(Value(before.value), before.mod_revision, before.version),
-        pair_of(kv) if is_put else Pair(kv.key, NO_VALUE, kv.mod_revision, kv.version, kv.create_revision, kv.lease),
-        None if before is None else pair_of(before),
+        convert_pair(kv) if is_put else Pair(kv.key, NO_VALUE, kv.mod_revision, kv.version, kv.create_revision, kv.lease),
+        None if before is None else convert_pair(before),
     )

@@ -1,8 +1,8 @@
 """The sequential specification of etcd against which linearizability is checked.
 
 It is a single in-memory store with revisions, transactions, ranges and leases. order.py replays the operations of a history on
-it, one at a time. Instead of producing a response, the store compares the recorded one with its state, and raises `Wrong` with
-a reason for the user. It shares no code with the reference in impl/store.
+it, one at a time. Instead of producing a response, the store compares the recorded one with its state, and raises
+`WrongResponse` with a reason for the user. It shares no code with the reference in impl/store.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ Changes = dict[str, Pair | None]
 """What a request changes: the new pair of each key, or None where it is deleted."""
 
 
-class Wrong(Exception):
+class WrongResponse(Exception):
     """No correct store gives this response in this state. `revision` is that of the change that excludes it, if one does."""
 
     def __init__(self, reason: str, revision: int = 0) -> None:
@@ -63,8 +63,8 @@ class Store:
         """Return an independent store with the same keys and leases."""
         return Store(self.revision, self.pairs.values(), self.leases)
 
-    def changes(self, request: Request, response: Answer | None) -> Changes:
-        """Return what a request would change, and check its response unless that is None. Raises Wrong."""
+    def compute_changes(self, request: Request, response: Answer | None) -> Changes:
+        """Return what a request would change, and check its response unless that is None. Raises WrongResponse."""
         if request.txn is not None:
             changes: Changes = {}
             self._run(request.txn, None if response is None else response.txn, changes)
@@ -72,7 +72,7 @@ class Store:
         if request.lease_revoke is not None:
             return dict.fromkeys(self._leased.get(request.lease_revoke.lease_id, ()))
         if request.range is not None and response is not None and response.range is not None and not request.range.revision:
-            self._read(request.range, response.range, {})
+            self._check_read(request.range, response.range, {})
         return {}
 
     def commit(self, request: Request, changes: Changes) -> None:
@@ -117,13 +117,15 @@ class Store:
                 failed = condition
                 break
         if response is not None and response.failure != (failed is not None):
-            raise Wrong(f"the condition on {failed.key} does not hold" if failed else "all conditions of the transaction hold")
+            raise WrongResponse(
+                f"the condition on {failed.key} does not hold" if failed else "all conditions of the transaction hold"
+            )
         steps = (txn.operations_on_success if failed is None else txn.operations_on_failure) or ()
         results: Sequence[Result | None] = [None] * len(steps)
         if response is not None:
             results = response.results or ()
             if len(results) != len(steps):
-                raise Wrong(f"the transaction has {len(steps)} operations, the response {len(results)}")
+                raise WrongResponse(f"the transaction has {len(steps)} operations, the response {len(results)}")
         for step, result in zip(steps, results, strict=True):
             if step.put is not None and step.type == PUT:
                 self._put(step.put, result, changes)
@@ -132,53 +134,57 @@ class Store:
             elif step.txn is not None:
                 self._run(step.txn, None if result is None else result.txn, changes)
             elif step.range is not None and result is not None and not step.range.revision:
-                self._read(step.range, result, changes)
+                self._check_read(step.range, result, changes)
 
     def _put(self, put: Put, result: Result | None, changes: Changes) -> None:
         if put.lease_id and put.lease_id not in self.leases:
-            raise Wrong(f"the lease {put.lease_id} of {put.key} does not exist")
-        before = self._pair(put.key, changes)
-        changes[put.key] = next_pair(before, put.key, put.value, self.revision + 1, put.lease_id)
+            raise WrongResponse(f"the lease {put.lease_id} of {put.key} does not exist")
+        before = self._get_pair(put.key, changes)
+        changes[put.key] = make_next_pair(before, put.key, put.value, self.revision + 1, put.lease_id)
         if result is not None and result.previous is not None:
             _compare([before] if before else [], result.previous)
 
     def _delete(self, delete: Delete, result: Result | None, changes: Changes) -> None:
-        before = self._range(delete.key, delete.end, changes)
+        before = self._get_range(delete.key, delete.end, changes)
         if result is not None:
             if result.deleted != len(before):
-                raise Wrong(f"{result.deleted} keys are deleted, but {_listed(before) or 'none'} existed")
+                raise WrongResponse(f"{result.deleted} keys are deleted, but {_join_keys(before) or 'none'} existed")
             if result.previous is not None:
                 _compare(before, result.previous)
         changes.update(dict.fromkeys(pair.key for pair in before))
 
     # ---- reads
 
-    def _pair(self, key: str, changes: Changes) -> Pair | None:
+    def _get_pair(self, key: str, changes: Changes) -> Pair | None:
         return changes[key] if key in changes else self.pairs.get(key)
 
-    def _range(self, start: str, end: str, changes: Changes) -> list[Pair]:
+    def _get_range(self, start: str, end: str, changes: Changes) -> list[Pair]:
         if not end:
-            found = [self._pair(start, changes)]
+            found = [self._get_pair(start, changes)]
         else:
             last = len(self._keys) if end == ALL else bisect_left(self._keys, end)
             keys = self._keys[bisect_left(self._keys, start) : last]
             if changes:
                 new = {key for key in changes if start <= key and (key < end or end == ALL)}
                 keys = sorted(new.union(keys))
-            found = [self._pair(key, changes) for key in keys]
+            found = [self._get_pair(key, changes) for key in keys]
         return [pair for pair in found if pair is not None]
 
-    def _read(self, wanted: Range, result: Result, changes: Changes) -> None:
+    def _check_read(self, wanted: Range, result: Result, changes: Changes) -> None:
         returned = result.pairs or ()
         # This is a fast path for by far the most frequent response, that with one existing key.
         if not wanted.end and len(returned) == result.count == 1 and wanted.arranged is None:
-            pair = self._pair(wanted.start, changes)
-            if pair is not None and pair.key == returned[0].key and not difference(pair, returned[0], keys_only=wanted.keys_only):
+            pair = self._get_pair(wanted.start, changes)
+            if (
+                pair is not None
+                and pair.key == returned[0].key
+                and not describe_difference(pair, returned[0], keys_only=wanted.keys_only)
+            ):
                 return
-        compare_read(wanted, self._range(wanted.start, wanted.end, changes), result)
+        compare_read(wanted, self._get_range(wanted.start, wanted.end, changes), result)
 
 
-def next_pair(before: Pair | None, key: str, value: Value | None, revision: int, lease: int = 0) -> Pair | None:
+def make_next_pair(before: Pair | None, key: str, value: Value | None, revision: int, lease: int = 0) -> Pair | None:
     """Return the pair of a key after a write. A value of None deletes the key."""
     if value is None:
         return None
@@ -188,13 +194,15 @@ def next_pair(before: Pair | None, key: str, value: Value | None, revision: int,
 
 
 def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
-    """Compare the response to a read with the pairs in its range. Raises Wrong."""
+    """Compare the response to a read with the pairs in its range. Raises WrongResponse."""
     if result.count != len(pairs):
-        raise Wrong(f"{result.count} keys are counted, but {_listed(pairs) or 'none'} existed")
+        raise WrongResponse(f"{result.count} keys are counted, but {_join_keys(pairs) or 'none'} existed")
     if wanted.arranged is not None:
         pairs = wanted.arranged(pairs)
     if isinstance(result, Page) and result.more != (0 < wanted.limit < len(pairs) and not wanted.count_only):
-        raise Wrong(f"`more` is {str(result.more).lower()}, but {len(pairs)} keys matched, and the limit is {wanted.limit}")
+        raise WrongResponse(
+            f"`more` is {str(result.more).lower()}, but {len(pairs)} keys matched, and the limit is {wanted.limit}"
+        )
     if wanted.limit > 0:
         pairs = pairs[: wanted.limit]
     _compare([] if wanted.count_only else pairs, result.pairs or (), keys_only=wanted.keys_only)
@@ -202,13 +210,13 @@ def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
 
 def _compare(expected: Sequence[Pair], got: Sequence[Pair], *, keys_only: bool = False) -> None:
     if len(expected) != len(got) or any(pair.key != returned.key for pair, returned in zip(expected, got, strict=True)):
-        raise Wrong(f"{_listed(got) or 'no key'} is returned, but {_listed(expected) or 'none'} existed")
+        raise WrongResponse(f"{_join_keys(got) or 'no key'} is returned, but {_join_keys(expected) or 'none'} existed")
     for pair, returned in zip(expected, got, strict=True):
-        if problem := difference(pair, returned, keys_only=keys_only):
-            raise Wrong(problem, pair.mod_revision)
+        if problem := describe_difference(pair, returned, keys_only=keys_only):
+            raise WrongResponse(problem, pair.mod_revision)
 
 
-def difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False) -> str:
+def describe_difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False) -> str:
     """Return why a response cannot contain `shown` if the store has `pair`, or "" if it can. None is an absent key."""
     if pair is None:
         return "" if shown is None else f"{shown.key} is returned, but it does not exist"
@@ -234,5 +242,5 @@ def difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False
     return f"{pair.key} has creation revision {shown.created} and lease {shown.lease}, not {pair.created} and {pair.lease}"
 
 
-def _listed(pairs: Iterable[Pair]) -> str:
+def _join_keys(pairs: Iterable[Pair]) -> str:
     return ", ".join(pair.key for pair in pairs)

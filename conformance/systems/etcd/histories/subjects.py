@@ -18,7 +18,7 @@ LINEARIZABLE = "linearizable"
 CAUSAL = "revision_causal"
 
 
-class Shown(NamedTuple):
+class Coverage(NamedTuple):
     """Which kinds of situations a history contains; `SUBJECTS` describes them. Only Runs can have the last five."""
 
     answers: bool
@@ -64,13 +64,13 @@ SUBJECTS = {
     "error_justified": ("errors", "rejected reads or watches"),
     "leases_end": ("overdue", "responses long after the TTL of a lease"),
 }
-"""For each property, the field of `Shown` that it needs, and that need in words.
+"""For each property, the field of `Coverage` that it needs, and that need in words.
 
 The order matters: of several violations, the first is reported as the main one.
 """
 
 
-def shown_by(recording: Recording, known: Known) -> Shown:
+def measure_coverage(recording: Recording, known: Known) -> Coverage:
     """Return which kinds of situations a history contains."""
     answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
     watched = [
@@ -79,7 +79,7 @@ def shown_by(recording: Recording, known: Known) -> Shown:
     requests = [request for request, responses in watched if responses]
     responses = [response for _, delivered in watched for response in delivered]
     progress = any(response.is_progress_notify for watch in recording.watches for response in watch.responses or ())
-    return Shown(
+    return Coverage(
         answers=len(answered) > 1,
         succession=bool(answered) and min(op.end for op in answered) < max(op.call for op in answered),
         events=bool(requests),
@@ -93,13 +93,13 @@ def shown_by(recording: Recording, known: Known) -> Shown:
         sightings=bool(requests or progress or recording.stale_reads),
         past_reads=any(map(_reads_past, answered)),
         stale_reads=bool(recording.stale_reads),
-        awaited=any(next(known.timeline.between(watch.first, recording.settled), None) for watch in recording.awaited),
+        awaited=any(next(known.timeline.iter_changes(watch.first, recording.settled), None) for watch in recording.awaited),
         expired=any(lease in recording.renewals for _, lease in known.expired),
         overdue=bool(recording.deadlines),
     )
 
 
-def lacking_in(recording: Recording, coverage: Shown, *, is_ordered: bool) -> dict[str, str]:
+def find_unchecked_guarantees(recording: Recording, coverage: Coverage, *, is_ordered: bool) -> dict[str, str]:
     """Return the guarantees that a history could not have violated, each with what it lacks.
 
     Some need a linearization, and `is_ordered` says whether one was found.
@@ -121,7 +121,7 @@ def _reads_past(operation: Operation) -> bool:
     for steps in (request.txn.operations_on_success, request.txn.operations_on_failure):
         for step in steps or ():
             if step.txn or (step.range and step.range.revision):  # few have one, and this is faster than their results
-                return any(wanted.revision for wanted, _ in operation.reads())
+                return any(wanted.revision for wanted, _ in operation.iter_reads())
     return False
 
 

@@ -1,7 +1,7 @@
 """The state of an etcd store at every revision, reconstructed from a history.
 
 Watch events and reads of past revisions are checked against it (watches.py, promises.py). It is built from the members' log if
-that was recorded (`logged`), or else from the linearization and the watches (`continued`).
+that was recorded (`replay_log`), or else from the linearization and the watches (`build_timeline`).
 
 In the second case, parts of it are uncertain: if no client has observed a revision, it is only a guess which request has
 created it. `is_known` and `is_certain` tell what holds regardless, so that no violation rests on a guess.
@@ -14,8 +14,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, NEVER, PUT, Pair, Request, Value
-from kubeproof.conformance.systems.etcd.histories.order import Evidence, Taken, shown_by_reads
-from kubeproof.conformance.systems.etcd.histories.store import Changes, Store, Wrong, next_pair
+from kubeproof.conformance.systems.etcd.histories.order import Evidence, OrderedOperation, collect_read_evidence
+from kubeproof.conformance.systems.etcd.histories.store import Changes, Store, WrongResponse, make_next_pair
 from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
 
@@ -49,13 +49,13 @@ class Timeline:
                 self._pairs[key].append(pair)
         self._keys = sorted(self._revisions)
 
-    def between(self, first: int, last: int) -> Iterator[tuple[int, Changes]]:
+    def iter_changes(self, first: int, last: int) -> Iterator[tuple[int, Changes]]:
         """Yield the revisions from `first` to `last` whose changes are known, with these changes."""
         for revision in self._in_order[bisect_left(self._in_order, first) : bisect_right(self._in_order, last)]:
             if revision not in self._guessed:
                 yield revision, self.changes[revision]
 
-    def guessed_between(self, first: int, last: int) -> Sequence[int]:
+    def list_guessed(self, first: int, last: int) -> Sequence[int]:
         """Return the guessed revisions from `first` to `last`."""
         return self._guesses[bisect_left(self._guesses, first) : bisect_right(self._guesses, last)]
 
@@ -79,28 +79,28 @@ class Timeline:
         """
         return revision <= self._certain
 
-    def pair(self, key: str, revision: int) -> Pair | None:
+    def get_pair(self, key: str, revision: int) -> Pair | None:
         """Return the pair of a key at a revision, or None if the key is absent."""
         at = bisect_right(self._revisions.get(key, ()), revision)
         return self._pairs[key][at - 1] if at else None
 
-    def range(self, start: str, end: str, revision: int) -> list[Pair]:
+    def get_range(self, start: str, end: str, revision: int) -> list[Pair]:
         """Return the pairs from `start` to before `end` at a revision. Without an end, only that of `start`."""
         keys = [start]
         if end:
             last = len(self._keys) if end == ALL else bisect_left(self._keys, end)
             keys = self._keys[bisect_left(self._keys, start) : last]
-        return [pair for key in keys if (pair := self.pair(key, revision)) is not None]
+        return [pair for key in keys if (pair := self.get_pair(key, revision)) is not None]
 
 
-def logged(requests: Iterable[Request]) -> Timeline:
+def replay_log(requests: Iterable[Request]) -> Timeline:
     """Return the timeline that the committed requests of a log produce."""
     store = Store()
     found = []
     for request in requests:
         try:
-            changes = store.changes(request, None)
-        except Wrong:
+            changes = store.compute_changes(request, None)
+        except WrongResponse:
             continue  # rejected when it was applied
         store.commit(request, changes)
         if changes:
@@ -108,7 +108,7 @@ def logged(requests: Iterable[Request]) -> Timeline:
     return Timeline(found)
 
 
-def seen_by_watches(watches: Iterable[Watch]) -> Evidence:
+def collect_watch_evidence(watches: Iterable[Watch]) -> Evidence:
     """Return the changes that watches have delivered. Where they differ, the first one counts."""
     evidence: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
     for watch in watches:
@@ -118,7 +118,7 @@ def seen_by_watches(watches: Iterable[Watch]) -> Evidence:
     return evidence
 
 
-def continued(order: Sequence[Taken], evidence: Evidence, watches: Sequence[Watch]) -> Timeline:
+def build_timeline(order: Sequence[OrderedOperation], evidence: Evidence, watches: Sequence[Watch]) -> Timeline:
     """Return the timeline of a linearization, extended by the later changes that watches have delivered.
 
     The revision of a request without a response is a guess, unless watches or reads confirm all that it has changed. After the
@@ -131,7 +131,7 @@ def continued(order: Sequence[Taken], evidence: Evidence, watches: Sequence[Watc
         for revision, entry in taken
         if entry.operation.end == NEVER and (keys := entry.changes.keys() - evidence.get(revision, {}))
     }
-    read = shown_by_reads(entry.operation for entry in order) if undelivered else {}
+    read = collect_read_evidence(entry.operation for entry in order) if undelivered else {}
     guessed = {revision for revision, keys in undelivered.items() if not keys <= read.get(revision, {}).keys()}
     last = order[-1].place // 2 if order else 1
     pairs = {key: pair for _, changes in found for key, pair in changes.items()}
@@ -141,7 +141,7 @@ def continued(order: Sequence[Taken], evidence: Evidence, watches: Sequence[Watc
             if revision > previous + 1:
                 guessed.add(previous + 1)  # one stands for the whole gap
             previous = revision
-            changes = {key: next_pair(pairs.get(key), key, value, revision) for key, value in evidence[revision].items()}
+            changes = {key: make_next_pair(pairs.get(key), key, value, revision) for key, value in evidence[revision].items()}
             pairs |= changes
             found.append((revision, changes))
     return Timeline(found, guessed, last, watches)

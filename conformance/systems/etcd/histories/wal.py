@@ -20,10 +20,10 @@ import msgspec
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.etcd.histories.exchanges import request_of
+from kubeproof.conformance.systems.etcd.histories.exchanges import convert_request
 from kubeproof.conformance.systems.etcd.histories.operations import Request
 from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.writing import as_json
+from kubeproof.conformance.systems.store.answers.writing import serialize_message
 from kubeproof.impl.etcd.protobuf import decode
 from kubeproof.impl.protobuf import as_data, as_integer, read_fields
 from kubeproof.impl.store import requests as store
@@ -49,9 +49,9 @@ class _Entry(NamedTuple):
     data: bytes
 
 
-def logged_requests(folder: Path, limits: Limits) -> list[Request] | None:
+def read_committed_requests(folder: Path, limits: Limits) -> list[Request] | None:
     """Return the requests in the members' logs, or None if these do not reach back to the first entry. Raises InvalidInput."""
-    members = [_member(sorted(wal.glob("*.wal*")), limits) for wal in folder.glob("server-*/member/wal")]
+    members = [_read_member_log(sorted(wal.glob("*.wal*")), limits) for wal in folder.glob("server-*/member/wal")]
     logs = [entries for entries, _ in members if entries]
     committed = max((commit for _, commit in members), default=0)
     found: list[Request] = []
@@ -61,17 +61,17 @@ def logged_requests(folder: Path, limits: Limits) -> list[Request] | None:
             return None  # The files with this entry were deleted.
         entry = max(votes, key=lambda candidate: (votes[candidate], candidate.term))
         if entry.kind == NORMAL and entry.data:
-            found += _requests(entry.data)
+            found += _decode_requests(entry.data)
     return found or None
 
 
-def _member(files: Iterable[Path], limits: Limits) -> tuple[dict[int, _Entry], int]:
+def _read_member_log(files: Iterable[Path], limits: Limits) -> tuple[dict[int, _Entry], int]:
     """Return a member's entries by index, and its commit index. A later entry replaces those from its index on."""
     entries: dict[int, _Entry] = {}
     commit = 0
     for path in files:
         try:
-            for type_, data in _records(read_text(str(path), limits)):
+            for type_, data in _read_records(read_text(str(path), limits)):
                 fields = dict(read_fields(data))
                 if type_ == STATE:
                     commit = as_integer(fields.get(3, 0))
@@ -87,7 +87,7 @@ def _member(files: Iterable[Path], limits: Limits) -> tuple[dict[int, _Entry], i
     return entries, commit
 
 
-def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
+def _read_records(data: bytes) -> Iterator[tuple[int, bytes]]:
     """Yield the type and data of each record, up to the zeros that fill the file, or a record that a crash has cut short."""
     offset = 0
     while offset + 8 <= len(data):
@@ -102,12 +102,12 @@ def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
         offset += length + padding
 
 
-def _requests(data: bytes) -> Iterator[Request]:
+def _decode_requests(data: bytes) -> Iterator[Request]:
     """Yield the request of an entry, if it changes keys or leases."""
     fields = dict(read_fields(data))
     if HEADER not in fields:
         return  # This is a request of etcd's old API.
     for number in fields.keys() & REQUESTS.keys():
         op, type_ = REQUESTS[number]
-        req = as_json(decode(type_, as_data(fields[number])))
-        yield request_of(msgspec.convert({"op": op, "req": req}, recorded.Exchange))
+        req = serialize_message(decode(type_, as_data(fields[number])))
+        yield convert_request(msgspec.convert({"op": op, "req": req}, recorded.Exchange))

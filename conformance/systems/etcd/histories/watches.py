@@ -13,8 +13,8 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, NO_VALUE, NO_VERSION, PUT, Operation, Pair
-from kubeproof.conformance.systems.etcd.histories.order import Taken
-from kubeproof.conformance.systems.etcd.histories.store import difference, next_pair
+from kubeproof.conformance.systems.etcd.histories.order import OrderedOperation
+from kubeproof.conformance.systems.etcd.histories.store import describe_difference, make_next_pair
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch
 
@@ -40,13 +40,13 @@ class Known(NamedTuple):
     compacted: int = NEVER
     uncertain_keys: Collection[str] | None = None
     """All keys that can have changed at the guessed revisions of the timeline, if they are known."""
-    order: Sequence[Taken] = ()
+    order: Sequence[OrderedOperation] = ()
 
 
-Promise = Callable[[Watch, Known], Iterator[Broken]]
+WatchGuarantee = Callable[[Watch, Known], Iterator[Broken]]
 
 
-def events_of(watch: Watch) -> Iterator[tuple[Response, Event]]:
+def iter_events(watch: Watch) -> Iterator[tuple[Response, Event]]:
     """Yield all events of a watch, each with its response."""
     for response in watch.responses or ():
         for event in response.events or ():
@@ -55,7 +55,7 @@ def events_of(watch: Watch) -> Iterator[tuple[Response, Event]]:
 
 def watch_filter(watch: Watch, _: Known) -> Iterator[Broken]:
     """All events are about keys that the watch has selected, and of types that it has not filtered out."""
-    for response, event in events_of(watch):
+    for response, event in iter_events(watch):
         if not watch.request.selects(event.key):
             yield Broken(response, f"an event of {event.key}, which the watch of {watch.request.key} does not select")
         elif event.type in watch.request.omitted:
@@ -65,7 +65,7 @@ def watch_filter(watch: Watch, _: Known) -> Iterator[Broken]:
 def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
     """Events come in the order of their revisions."""
     last = 0
-    for response, event in events_of(watch):
+    for response, event in iter_events(watch):
         if event.revision < last:
             yield Broken(response, f"an event of revision {event.revision} after one of revision {last}")
         last = event.revision
@@ -74,7 +74,7 @@ def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
 def watch_unique(watch: Watch, known: Known) -> Iterator[Broken]:
     """No event comes twice."""
     delivered = set()
-    for response, event in events_of(watch):
+    for response, event in iter_events(watch):
         key = (event.revision, "" if known.unique_revisions else event.key)
         if key in delivered:
             yield Broken(response, f"a second event of {event.key} at revision {event.revision}")
@@ -107,10 +107,10 @@ def watch_bookmarkable(watch: Watch, _: Known) -> Iterator[Broken]:
 
 def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
     """A watch from a given revision starts with the first change that it selects."""
-    first = next(events_of(watch), None)
+    first = next(iter_events(watch), None)
     if watch.request.revision and first is not None:
         response, event = first
-        for revision, changes in known.timeline.between(watch.request.revision, event.revision - 1):
+        for revision, changes in known.timeline.iter_changes(watch.request.revision, event.revision - 1):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(
                     response, f"starts with revision {event.revision}, without that of {missed[0]} at revision {revision}"
@@ -120,9 +120,9 @@ def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
 
 def watch_is_create(watch: Watch, known: Known) -> Iterator[Broken]:
     """An event is marked as a creation exactly if the key did not exist."""
-    for response, event in events_of(watch):
+    for response, event in iter_events(watch):
         if event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
-            existed = known.timeline.pair(event.key, event.revision - 1) is not None
+            existed = known.timeline.get_pair(event.key, event.revision - 1) is not None
             if event.is_create == existed:
                 state = "existed" if existed else "did not exist"
                 yield Broken(response, f"the event of {event.key} at revision {event.revision} is wrong: the key {state}")
@@ -130,7 +130,7 @@ def watch_is_create(watch: Watch, known: Known) -> Iterator[Broken]:
 
 def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
     """No change is missing between the first and the last revision of a watch, and each event is what has happened."""
-    for response, event in events_of(watch):
+    for response, event in iter_events(watch):
         if event.revision < watch.request.revision:
             yield Broken(response, f"an event of revision {event.revision}, but the watch is from {watch.request.revision} on")
         elif event.revision <= known.timeline.last:
@@ -140,42 +140,45 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
             value = NO_VALUE if pair is None else pair.value
             if event.key not in changed or is_put != (pair is not None) or not value.is_same(event.value):
                 yield Broken(response, f"the event of {event.key} at revision {event.revision} is not what has happened")
-            elif isinstance(event, FullEvent) and (problem := _wrong_fields(event, pair, known)):
+            elif isinstance(event, FullEvent) and (problem := _check_event_fields(event, pair, known)):
                 yield Broken(response, f"in the event at revision {event.revision}, {problem}")
-    delivered = {(event.revision, event.key) for _, event in events_of(watch)}
-    for revision, changes in known.timeline.between(watch.first, watch.last):
+    delivered = {(event.revision, event.key) for _, event in iter_events(watch)}
+    for revision, changes in known.timeline.iter_changes(watch.first, watch.last):
         for key, pair in changes.items():
             if (revision, key) not in delivered and watch.request.wants(key, pair):
-                yield Broken(_after(watch, revision), f"the change of {key} at revision {revision} is missing")
+                yield Broken(_find_response_after(watch, revision), f"the change of {key} at revision {revision} is missing")
     keys = known.uncertain_keys
     # If the watch selects every key that a guessed revision can have changed, it must deliver something for each.
     if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
         revisions = {revision for revision, _ in delivered}
-        for revision in known.timeline.guessed_between(watch.first, watch.last):
+        for revision in known.timeline.list_guessed(watch.first, watch.last):
             if revision not in revisions:
                 yield Broken(
-                    _after(watch, revision), f"the change at revision {revision} is missing, whichever request has made it"
+                    _find_response_after(watch, revision),
+                    f"the change at revision {revision} is missing, whichever request has made it",
                 )
 
 
-def _wrong_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
+def _check_event_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
     """Return why the version, the creation revision or the lease in an event is wrong, or "" if they may be right."""
     if pair is None:
         is_bare = event.pair == Pair(event.key, mod_revision=event.revision)
         return "" if is_bare else f"{event.key} is deleted, but delivered with a version, a creation or a lease"
     if known.timeline.is_certain(event.revision):
-        return _difference(pair, event.pair, known)
+        return _compare_pairs(pair, event.pair, known)
     if event.previous is None and not event.is_create:
         return ""
-    return difference(next_pair(event.previous, event.key, event.value, event.revision, event.pair.lease), event.pair)
+    return describe_difference(
+        make_next_pair(event.previous, event.key, event.value, event.revision, event.pair.lease), event.pair
+    )
 
 
-def _difference(pair: Pair, delivered: Pair, known: Known) -> str:
+def _compare_pairs(pair: Pair, delivered: Pair, known: Known) -> str:
     """Compare all fields. Requests without a response may differ only in their lease, so the order may have the wrong one."""
-    return difference(replace(pair, lease=delivered.lease) if pair.mod_revision in known.unanswered else pair, delivered)
+    return describe_difference(replace(pair, lease=delivered.lease) if pair.mod_revision in known.unanswered else pair, delivered)
 
 
-def _after(watch: Watch, revision: int) -> Response:
+def _find_response_after(watch: Watch, revision: int) -> Response:
     """Return the first response that has passed a revision, or else the last one."""
     responses = watch.responses or ()
     for response in responses:
@@ -186,24 +189,24 @@ def _after(watch: Watch, revision: int) -> Response:
 
 def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
     """A previous value is that before the change. It may be missing only if its revision may have been compacted."""
-    for response, event in events_of(watch):
+    for response, event in iter_events(watch):
         delivered = event.prev_value
         if delivered is None:
             if watch.request.with_prev_kv and not event.is_create and event.revision > known.compacted:
                 yield Broken(response, f"lacks the previous value of {event.key} at revision {event.revision}")
         elif event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
-            before = known.timeline.pair(event.key, event.revision - 1)
+            before = known.timeline.get_pair(event.key, event.revision - 1)
             if not known.timeline.is_certain(event.revision - 1):
                 pair = Pair(event.key, delivered.value, delivered.mod_revision, NO_VERSION)
             elif isinstance(event, FullEvent) and event.previous is not None:
                 pair = event.previous
             else:
                 pair = Pair(event.key, delivered.value, delivered.mod_revision, delivered.version)
-            if before is None or pair.key != event.key or _difference(before, pair, known):
+            if before is None or pair.key != event.key or _compare_pairs(before, pair, known):
                 yield Broken(response, f"delivers a wrong previous value of {event.key} at revision {event.revision}")
 
 
-WATCH_PROMISES: tuple[Promise, ...] = (
+WATCH_GUARANTEES: tuple[WatchGuarantee, ...] = (
     watch_filter,
     watch_ordered,
     watch_unique,

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Local, Message, Step
-from kubeproof.conformance.systems.store.model.history import History, history
+from kubeproof.conformance.systems.store.model.history import History, compute_history
 from kubeproof.impl.etcd.requests import DefragmentRequest, InternalRaftRequest, Response
 from kubeproof.impl.store.requests import PutRequest, RangeRequest, RangeResponse
 
@@ -124,12 +124,12 @@ class ClientComponent(NamedTuple):
             case Crashed(member):
                 return Step(state._replace(waiting=tuple([request for request in state.waiting if request.member != member])))
             case Applied(index, entry):
-                return Step(self._after_applied(state, index - self.base, entry))
+                return Step(self._check_applied(state, index - self.base, entry))
             case Answered():
-                return Step(self._after_answer(state, body))
+                return Step(self._check_response(state, body))
         raise TypeError(f"expected a report of a member, got {body}")
 
-    def _after_applied(self, state: Client, position: int, entry: InternalRaftRequest | None) -> Local:
+    def _check_applied(self, state: Client, position: int, entry: InternalRaftRequest | None) -> Local:
         if position == len(state.applied) + 1:
             return state._replace(applied=(*state.applied, entry))
         if position > len(state.applied):
@@ -139,7 +139,7 @@ class ClientComponent(NamedTuple):
             return Contradicted("acknowledged_writes_survive", how)
         return state
 
-    def _after_answer(self, state: Client, report: Answered) -> Local:
+    def _check_response(self, state: Client, report: Answered) -> Local:
         waiting = next((request for request in state.waiting if (request.member, request.id) == (report.member, report.id)), None)
         if waiting is None:
             return state  # a member's own proposal
@@ -152,12 +152,12 @@ class ClientComponent(NamedTuple):
             if header.revision < waiting.least:
                 how = f"a read returns revision {header.revision}, but a client had received revision {waiting.least} before"
                 return Contradicted("reads_are_linearizable", how)
-            if report.answer.kvs != tuple(made(state).at(header.revision).values()):
+            if report.answer.kvs != tuple(compute_expected_history(state).at(header.revision).values()):
                 return Contradicted("reads_what_was_written", f"a read returns {report.answer.kvs}")
         return rest._replace(known=max(rest.known, header.revision))
 
 
-def made(state: Client, count: int | None = None) -> History:
+def compute_expected_history(state: Client, count: int | None = None) -> History:
     """Return the history that the applied entries produce, or the first `count` of them."""
     requests = [entry.request for entry in state.applied[:count] if entry is not None]
-    return history(tuple([request for request in requests if isinstance(request, PutRequest)]))
+    return compute_history(tuple([request for request in requests if isinstance(request, PutRequest)]))

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kubeproof.conformance.explore.system import Event, Local, Message, Step
 from kubeproof.conformance.systems.etcd.model import client, labels
 from kubeproof.conformance.systems.etcd.model.client import Answered, Applied, Ask, Asked
-from kubeproof.conformance.systems.raft.model.canonical import by_receiver, canonical
+from kubeproof.conformance.systems.raft.model.canonical import canonicalize_node, sort_by_receiver
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.impl.etcd.encoding import decode_request
 from kubeproof.impl.etcd.member import Member, MemberOptions
@@ -36,14 +36,14 @@ COMMIT = Event("backend_commit")
 CRASH = Event("crash", costs=CRASHES)
 DEFRAGMENT = Event("defragment", costs=DEFRAGMENTS)
 CAMPAIGN = Event("campaign")
-ASK_AGAIN = Event("read_index_again", costs=READ_RETRIES)
+RETRY_READ_INDEX = Event("read_index_again", costs=READ_RETRIES)
 HEARTBEAT = Event("heartbeat", costs=HEARTBEATS)
-REPORT = Event("snapshot_failed", costs=REPORTS)
+REPORT_SNAPSHOT_FAILURE = Event("snapshot_failed", costs=REPORTS)
 
 NOW_MS = 0
 """No time passes: timeouts are events."""
 
-SMALL = Setup(members=1)
+CANONICAL_SETUP = Setup(members=1)
 """The setup for normalizing a Raft node's state: only what matters without timeouts is kept (raft/model/canonical.py)."""
 
 
@@ -67,7 +67,7 @@ class Running(NamedTuple):
         return self.member.node.raft.term
 
     @property
-    def leads(self) -> bool:
+    def is_leader(self) -> bool:
         return self.member.server.leadership.leads
 
     def __str__(self) -> str:
@@ -115,10 +115,10 @@ class MemberComponent:
             yield from (STEP, COMMIT)
         if self.crashes:
             yield CRASH
-        if state.leads:
-            yield from (HEARTBEAT, REPORT)
+        if state.is_leader:
+            yield from (HEARTBEAT, REPORT_SNAPSHOT_FAILURE)
         else:
-            yield ASK_AGAIN
+            yield RETRY_READ_INDEX
             if self.terms:
                 yield CAMPAIGN
         yield DEFRAGMENT
@@ -127,10 +127,10 @@ class MemberComponent:
         """Apply an event. Returns None if it changes nothing."""
         assert isinstance(state, Running)
         if event == CRASH:
-            return self._restarted(state)
+            return self._restart(state)
         if event == CAMPAIGN and state.term >= self.terms:
             return Step(state, beyond="terms")
-        member = self.member(state)
+        member = self.restore_member(state)
         match event:
             case _ if event == COMMIT:
                 member.server.kv.backend.commit()
@@ -140,50 +140,50 @@ class MemberComponent:
                 member.node.campaign()
             case _ if event == HEARTBEAT:
                 member.node.raft.step(RaftMessage(MessageType.MsgBeat))
-            case _ if event == ASK_AGAIN:
+            case _ if event == RETRY_READ_INDEX:
                 member.server.reads.ask_again(NOW_MS)
-            case _ if event == REPORT:
+            case _ if event == REPORT_SNAPSHOT_FAILURE:
                 for id_ in member.match():
                     if id_ != self.id:
                         member.report_snapshot(id_, succeeded=False)
-        step = self._after(member, state, 1 if event == STEP else 0, event.name)
+        step = self._finish_step(member, state, 1 if event == STEP else 0, event.name)
         return None if step.state == state and not step.sends else step
 
     def receive(self, state: Local, message: Message) -> Step | None:
         """Apply a client's request or another member's message."""
         if not isinstance(state, Running):
             return None if message.synchronous else Step(state)
-        member = self.member(state)
+        member = self.restore_member(state)
         body = message.body
         if isinstance(body, RaftMessage):
             member.receive(body, NOW_MS)
-            return self._after(member, state, 0, labels.RECEIVED)
+            return self._finish_step(member, state, 0, labels.RECEIVED)
         assert isinstance(body, Ask)
-        accepts_request = self.forwards or state.leads or isinstance(body.request, RangeRequest)
+        accepts_request = self.forwards or state.is_leader or isinstance(body.request, RangeRequest)
         if state.publishing or not accepts_request:
             return None
         id_ = member.ask(body.request, NOW_MS)
         accepted = Message(self.client, Asked(self.id, id_, body.request), synchronous=True)
-        step = self._after(member, state, 0, labels.ASKED)
+        step = self._finish_step(member, state, 0, labels.ASKED)
         return step._replace(sends=(accepted, *step.sends))
 
-    def member(self, state: Running) -> Member:
+    def restore_member(self, state: Running) -> Member:
         """Return a mutable member with this state."""
         return Member.restore(self.id, self.options, state.member, NOW_MS, lambda ticks: ticks)
 
-    def _restarted(self, state: Running) -> Step:
+    def _restart(self, state: Running) -> Step:
         """Restart with the synced data only. A step has at most one sync point."""
         crashed = Message(self.client, client.Crashed(self.id), synchronous=True)
-        disk = self.member(state).disk()
+        disk = self.restore_member(state).disk()
         try:
-            member = Member(self.id, self.options, disk, lambda ticks: ticks, first_id=first_id(self.id, state.boots + 1))
+            member = Member(self.id, self.options, disk, lambda ticks: ticks, first_id=compute_first_id(self.id, state.boots + 1))
         except (StorePanic, RaftPanic) as panic:
             return Step(Panicked(str(panic)), (crashed,), (labels.CRASHED, labels.PANICKED))
         publishing = 0 if self.serves_at_once else member.server.publish(f"m{self.id}", (), NOW_MS)
-        step = self._after(member, state._replace(boots=state.boots + 1, publishing=publishing), 0, labels.CRASHED)
+        step = self._finish_step(member, state._replace(boots=state.boots + 1, publishing=publishing), 0, labels.CRASHED)
         return step._replace(sends=(crashed, *step.sends))
 
-    def _after(self, member: Member, state: Running, steps: int, label: str) -> Step:
+    def _finish_step(self, member: Member, state: Running, steps: int, label: str) -> Step:
         """Run `steps` phases of the member, or all unless it is stepwise, and return its new state with all that it sends."""
         applied: list[Message] = []
         done = 0
@@ -196,16 +196,16 @@ class MemberComponent:
                 # If the index has advanced to an entry that is not in the log, a snapshot was applied.
                 if before < member.server.applied_index >= member.log.first_index():
                     [entry] = member.log.entries(before + 1, before + 2, NO_LIMIT)
-                    applied.append(self._report(Applied(entry.index, _request(entry))))
+                    applied.append(self._report(Applied(entry.index, _decode_entry(entry))))
         except (StorePanic, RaftPanic) as panic:
             return Step(Panicked(str(panic)), (), (label, labels.PANICKED))
         responses = member.take_answers()
         if state.publishing in [response.id for response in responses]:
             state = state._replace(publishing=0)
-        reports = [self._report(_answered(self.id, response.id, response.answer)) for response in responses]
-        sends = [Message(message.to - 1, message) for message in by_receiver(self._sent_messages(member))]
+        reports = [self._report(_make_response_report(self.id, response.id, response.answer)) for response in responses]
+        sends = [Message(message.to - 1, message) for message in sort_by_receiver(self._take_raft_messages(member))]
         exported = member.export(NOW_MS)
-        exported = exported._replace(node=canonical(exported.node, SMALL))
+        exported = exported._replace(node=canonicalize_node(exported.node, CANONICAL_SETUP))
         step_labels = [label]
         if applied:
             step_labels.append(labels.APPLIED)
@@ -213,7 +213,7 @@ class MemberComponent:
             step_labels.append(labels.ANSWERED)
         return Step(state._replace(member=exported), (*applied, *reports, *sends), tuple(step_labels))
 
-    def _sent_messages(self, member: Member) -> Iterator[RaftMessage]:
+    def _take_raft_messages(self, member: Member) -> Iterator[RaftMessage]:
         for message in member.take_messages():
             if isinstance(message, RaftMessage):
                 is_lost = message.to == 1 and 0 < self.unheard <= message.term
@@ -224,14 +224,14 @@ class MemberComponent:
         return Message(self.client, body, synchronous=True)
 
 
-def first_id(member: int, boot: int) -> int:
+def compute_first_id(member: int, boot: int) -> int:
     """Return the first id of a member's requests. No two members and no two starts share ids (etcd pkg/idutil)."""
     return (member << 24) + (boot << 16)
 
 
-def _request(entry: Entry) -> InternalRaftRequest | None:
+def _decode_entry(entry: Entry) -> InternalRaftRequest | None:
     return decode_request(entry.data) if entry.type is EntryType.EntryNormal and entry.data else None
 
 
-def _answered(member: int, id_: int, response: object) -> Answered:
+def _make_response_report(member: int, id_: int, response: object) -> Answered:
     return Answered(member, id_, None if isinstance(response, StoreError) else response)  # type: ignore[arg-type]

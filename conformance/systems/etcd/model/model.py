@@ -10,24 +10,24 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
-from kubeproof.conformance.explore.system import MESSAGES, Event, Local, Message, Model, Step, budgets_of
+from kubeproof.conformance.explore.system import MESSAGES, Event, Local, Message, Model, Step, list_budget_names
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.model import labels, properties
 from kubeproof.conformance.systems.etcd.model.client import ALL, PROPOSALS, READS, Client, ClientComponent, Waiting
 from kubeproof.conformance.systems.etcd.model.member import (
+    CANONICAL_SETUP,
     CRASHES,
     DEFRAGMENTS,
     HEARTBEATS,
     NOW_MS,
     READ_RETRIES,
     REPORTS,
-    SMALL,
     MemberComponent,
     Running,
 )
-from kubeproof.conformance.systems.etcd.model.prepare import prepared
-from kubeproof.conformance.systems.raft.model.canonical import canonical
+from kubeproof.conformance.systems.etcd.model.prepare import bootstrap_cluster
+from kubeproof.conformance.systems.raft.model.canonical import canonicalize_node
 from kubeproof.conformance.systems.raft.model.model import describe as describe_raft
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.etcd.member import Member, MemberOptions
@@ -56,7 +56,7 @@ class EtcdSystem:
     def events(self, component: int, state: Local) -> Iterator[Event]:
         """Return the events of a member or of the client."""
         actor = self.client if component == len(self.members) else self.members[component]
-        return (event for event in actor.events(state) if self.budgets.issuperset(budgets_of(event.costs)))
+        return (event for event in actor.events(state) if self.budgets.issuperset(list_budget_names(event.costs)))
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
         """Apply an event. Returns None if it is disabled."""
@@ -110,9 +110,9 @@ def model(
         raise InvalidInput("size", None, f"learners: expected 0 to {members - 1}, got {learners}")
     if unaware and members - learners < 2:
         raise InvalidInput("options", None, "unaware: expected more than one voter")
-    options = _options(bugs, snapshot_count)
-    started = prepared(options, members - learners, learners)
-    client = Client(waiting=(_unanswered_read(started[1]),)) if unaware else Client()
+    options = _make_options(bugs, snapshot_count)
+    started = bootstrap_cluster(options, members - learners, learners)
+    client = Client(waiting=(_start_lost_read(started[1]),)) if unaware else Client()
     base = started[0].server.applied_index
     voters = range(1, members - learners + 1)
     may_campaign = voters[len(voters) - candidates :] if candidates else voters
@@ -161,13 +161,13 @@ def model(
         EtcdSystem(
             components,
             client_component,
-            (*map(_local, started), client),
+            (*map(_export_state, started), client),
             frozenset(name for name, budget in budgets.items() if budget),
         ),
         (*(f"member {id_}" for id_ in ids), "client"),
         messages_max=messages,
         budgets=budgets,
-        always=properties.always(options, base, alone=members == 1),
+        always=properties.list_invariants(options, base, alone=members == 1),
         sometimes=tuple(witnesses),
         labels=tuple(expected_labels),
         describe=describe,
@@ -181,7 +181,7 @@ def describe(value: object) -> str:
     return describe_raft(value) if isinstance(value, RaftMessage) else str(value)
 
 
-def _unanswered_read(member: Member) -> Waiting:
+def _start_lost_read(member: Member) -> Waiting:
     """Start a read at a member, and drop its request for a read index, so that the read stays pending."""
     id_ = member.ask(ALL, NOW_MS)
     member.settle(NOW_MS)
@@ -189,12 +189,12 @@ def _unanswered_read(member: Member) -> Waiting:
     return Waiting(member.id, id_, 1)
 
 
-def _local(member: Member) -> Running:
+def _export_state(member: Member) -> Running:
     state = member.export(NOW_MS)
-    return Running(state._replace(node=canonical(state.node, SMALL)))
+    return Running(state._replace(node=canonicalize_node(state.node, CANONICAL_SETUP)))
 
 
-def _options(names: Collection[str], snapshot_count: int) -> MemberOptions:
+def _make_options(names: Collection[str], snapshot_count: int) -> MemberOptions:
     require_known("bugs", names, (*KNOWN_BUGS, *RAFT_BUGS))
     bugs = Bugs(**{name: True for name in names if name in KNOWN_BUGS})
     raft_bugs = RaftBugs(**{name: True for name in names if name in RAFT_BUGS})

@@ -6,7 +6,7 @@ interleavings of bootstrapping and of the first election.
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.etcd.model.member import NOW_MS, first_id
+from kubeproof.conformance.systems.etcd.model.member import NOW_MS, compute_first_id
 from kubeproof.impl.etcd.encoding import encode
 from kubeproof.impl.etcd.member import Member, MemberOptions
 from kubeproof.impl.etcd.requests import ConfChangeContext
@@ -16,13 +16,13 @@ from kubeproof.impl.raft.confchange import ConfChange, ConfChangeType
 from kubeproof.impl.raft.types import Message
 
 
-def prepared(options: MemberOptions, voters: int, learners: int) -> list[Member]:
+def bootstrap_cluster(options: MemberOptions, voters: int, learners: int) -> list[Member]:
     """Return the members 1, 2, ..., with member 1 as leader, and all entries applied and committed to the backends.
 
     Learners come last. They have been added but have not received anything: their disks are empty.
     """
     cluster = [ClusterMember(id_, f"m{id_}", (f"m{id_}",)) for id_ in range(1, voters + learners + 1)]
-    members = [Member(peer.id, options, Disk(), lambda ticks: ticks, first_id=first_id(peer.id, 1)) for peer in cluster]
+    members = [Member(peer.id, options, Disk(), lambda ticks: ticks, first_id=compute_first_id(peer.id, 1)) for peer in cluster]
     for member in members[:voters]:
         member.bootstrap(cluster[:voters])
     _settle(members[:voters])

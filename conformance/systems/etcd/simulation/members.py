@@ -17,7 +17,7 @@ from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import CompactionRequest
 
-Then = Callable[[Response | StoreError], object]
+ResponseCallback = Callable[[Response | StoreError], object]
 
 
 @dataclass(slots=True)
@@ -37,7 +37,7 @@ class Members:
     broken: list[tuple[str, str]] = field(default_factory=list)
     """The violations that clients have observed but the trace cannot reveal, as pairs of a property and a reason."""
 
-    def running(self, first: int) -> int | None:
+    def find_running(self, first: int) -> int | None:
         """Return the index of the next running member, round-robin from `first`, or None if all are down."""
         count = len(self.ports)
         for offset in range(count):
@@ -46,15 +46,15 @@ class Members:
                 return index
         return None
 
-    def ask(self, index: int, request: Request, then: Then) -> None:
+    def send(self, index: int, request: Request, then: ResponseCallback) -> None:
         """Send a request to a member, record it with its response, and pass that to `then`."""
         port = self.ports[index]
         client = self.recording.invoke(port.name, request)
 
-        def answered(response: Response | StoreError) -> None:
-            self.recording.returned(request, client, response)
+        def handle_response(response: Response | StoreError) -> None:
+            self.recording.write_return(request, client, response)
             if isinstance(request, CompactionRequest) and not isinstance(response, StoreError):
                 self.compacted = max(self.compacted, request.revision)
             then(response)
 
-        port.ask(request, answered)
+        port.ask(request, handle_response)

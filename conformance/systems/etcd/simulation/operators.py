@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from kubeproof.conformance.systems.etcd.simulation.members import Members, Then
+from kubeproof.conformance.systems.etcd.simulation.members import Members, ResponseCallback
 from kubeproof.impl.etcd.requests import (
     AlarmAction,
     AlarmMember,
@@ -31,7 +31,7 @@ from kubeproof.impl.etcd.requests import (
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import CompactionRequest
 
-OPERATOR_MS = 200, 1500
+TASK_INTERVAL_MS = 200, 1500
 """The time between two tasks."""
 ALARM_MS = 3000
 """The interval at which alarms are polled."""
@@ -43,7 +43,7 @@ URLS = ("https://etcd-new:2380",)
 """The peer URLs of a new learner, before and after the administrator has noticed the mistake."""
 
 
-class Operator:
+class Administrator:
     """Runs one random task after the other, and handles alarms, until the simulation sets `is_calm`."""
 
     def __init__(self, members: Members) -> None:
@@ -54,45 +54,45 @@ class Operator:
         """The numbers of requests to disarm an alarm, and of those that have succeeded. The others may still take effect."""
         self._tasks: list[Callable[[], None]] = [self._defragment] * 5 + [self._move_leader] * 5 + [self._change_learner] * 2
         self._wait()
-        self._look_for_alarms()
+        self._poll_alarms()
 
     def _wait(self) -> None:
-        self._members.world.after(self._stream.between(*OPERATOR_MS), self._work)
+        self._members.world.after(self._stream.between(*TASK_INTERVAL_MS), self._work)
 
     def _work(self) -> None:
         if not self.is_calm:
             self._stream.choose(self._tasks)()
             self._wait()
 
-    def _ask(self, request: Request, then: Then) -> None:
+    def _send(self, request: Request, then: ResponseCallback) -> None:
         """Send a request to any running member."""
         members = self._members
-        index = members.running(self._stream.below(len(members.ports)))
+        index = members.find_running(self._stream.below(len(members.ports)))
         if index is not None:
-            members.ask(index, request, then)
+            members.send(index, request, then)
 
     def _defragment(self) -> None:
-        self._ask(DefragmentRequest(), _ignore)
+        self._send(DefragmentRequest(), _ignore)
 
     def _move_leader(self) -> None:
         """Request a transfer of the leadership. It succeeds only if the request happens to reach the leader."""
-        self._ask(MoveLeaderRequest(self._stream.choose(self._members.processes).id), _ignore)
+        self._send(MoveLeaderRequest(self._stream.choose(self._members.processes).id), _ignore)
 
     def _compact(self) -> None:
         """Compact everything before the current revision."""
-        self._ask(StatusRequest(), self._compact_at)
+        self._send(StatusRequest(), self._compact_at)
 
     def _compact_at(self, status: Response | StoreError) -> None:
         if isinstance(status, StatusResponse) and status.header:
-            self._ask(CompactionRequest(status.header.revision, physical=self._stream.chance(0.5)), _ignore)
+            self._send(CompactionRequest(status.header.revision, physical=self._stream.chance(0.5)), _ignore)
 
     # ---- space
 
-    def _look_for_alarms(self) -> None:
+    def _poll_alarms(self) -> None:
         if not self.is_calm:
             request = AlarmRequest(AlarmAction.GET, alarm=AlarmType.NOSPACE)
-            self._ask(request, partial(self._free_space, self._disarming))
-            self._members.world.after(ALARM_MS, self._look_for_alarms)
+            self._send(request, partial(self._free_space, self._disarming))
+            self._members.world.after(ALARM_MS, self._poll_alarms)
 
     def _free_space(self, before: int, response: Response | StoreError) -> None:
         """If there are alarms, compact, defragment all members, and disarm them. `before` is `_disarming` at the request."""
@@ -102,14 +102,14 @@ class Operator:
             members.is_full = before == self._disarming == self._disarmed
             self._compact()
             for index in range(len(members.ports)):
-                members.world.after(DEFRAGMENT_MS, members.ask, index, DefragmentRequest(), _ignore)
+                members.world.after(DEFRAGMENT_MS, members.send, index, DefragmentRequest(), _ignore)
             members.world.after(DISARM_MS, self._disarm, response.alarms)
 
     def _disarm(self, alarms: Sequence[AlarmMember]) -> None:
         self._members.is_full = False
         self._disarming += len(alarms)
         for alarm in alarms:
-            self._ask(AlarmRequest(AlarmAction.DEACTIVATE, *alarm), self._count_disarmed)
+            self._send(AlarmRequest(AlarmAction.DEACTIVATE, *alarm), self._count_disarmed)
 
     def _count_disarmed(self, response: Response | StoreError) -> None:
         if not isinstance(response, StoreError):
@@ -119,18 +119,18 @@ class Operator:
 
     def _change_learner(self) -> None:
         """Add a learner with a wrong URL, correct it, or remove the learner, which has never started."""
-        self._ask(MemberListRequest(linearizable=True), self._next_change)
+        self._send(MemberListRequest(linearizable=True), self._send_next_change)
 
-    def _next_change(self, response: Response | StoreError) -> None:
+    def _send_next_change(self, response: Response | StoreError) -> None:
         if not isinstance(response, MembersResponse):
             return
         learner = next((member for member in response.members if not member.is_started), None)
         if learner is None:
-            self._ask(MemberAddRequest(WRONG_URLS, is_learner=True), _ignore)
+            self._send(MemberAddRequest(WRONG_URLS, is_learner=True), _ignore)
         elif learner.peer_urls == WRONG_URLS:
-            self._ask(MemberUpdateRequest(learner.id, URLS), _ignore)
+            self._send(MemberUpdateRequest(learner.id, URLS), _ignore)
         else:
-            self._ask(MemberRemoveRequest(learner.id), _ignore)
+            self._send(MemberRemoveRequest(learner.id), _ignore)
 
 
 def _ignore(_response: Response | StoreError) -> None:

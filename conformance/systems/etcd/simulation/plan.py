@@ -18,7 +18,7 @@ from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 
 ALL = "all"
 LEADER_PAUSE = "leader_pause"
-LEFT_OUT = "late_messages", LEADER_PAUSE
+OPT_IN_FAULTS = "late_messages", LEADER_PAUSE
 """These faults are not included in `all`. They help to find some bugs sooner."""
 FAULTS = (
     "crash",
@@ -30,7 +30,7 @@ FAULTS = (
     "slow_apply",
     "failpoint",
     "clock_rate",
-    *LEFT_OUT,
+    *OPT_IN_FAULTS,
 )
 """The faults of control planes (control_plane/faults.py) that apply to members of etcd."""
 MEMBERS_MAX = 7
@@ -50,18 +50,18 @@ class Plan(NamedTuple):
         return {"simulation": "etcd", **self._asdict()}
 
 
-def plan_of(nodes: int = 3, seed: int = 1, faults: Collection[str] = (), bugs: Collection[str] = ()) -> Plan:
+def make_plan(nodes: int = 3, seed: int = 1, faults: Collection[str] = (), bugs: Collection[str] = ()) -> Plan:
     """Validate the parameters, and return them as a plan. Raises InvalidInput."""
     require_between("--nodes", nodes, 1, MEMBERS_MAX)
     require_between("--seed", seed, 0, SEED_MAX)
     names = faults
     if ALL in faults:
-        names = ({*FAULTS} - {*LEFT_OUT}) | ({*faults} - {ALL})
+        names = ({*FAULTS} - {*OPT_IN_FAULTS}) | ({*faults} - {ALL})
     require_known("--faults", names, FAULTS)
     require_known("--bug", bugs, sorted({**STORE_BUGS, **ETCD_BUGS, **RAFT_BUGS}))
     return Plan(nodes, seed, tuple(name for name in FAULTS if name in names), tuple(sorted(bugs)))
 
 
-def plan_from(options: Mapping[str, Any]) -> Plan:
+def parse_plan(options: Mapping[str, Any]) -> Plan:
     """Return the plan in the header of a Run. Raises InvalidInput."""
-    return plan_of(**read_plan(Plan, options)._asdict())
+    return make_plan(**read_plan(Plan, options)._asdict())

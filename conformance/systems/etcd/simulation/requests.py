@@ -52,20 +52,20 @@ class Requests:
         self._kinds: list[Callable[[], Request]] = [
             kind
             for weight, kind in (
-                (40, self._put),
-                (20, self._delete),
-                (25, self._range),
-                (25, self._txn),
-                (3, self._compact),
-                (3, self._grant),
-                (2, self._revoke),
-                (40, self._renew),
-                (5, self._time_to_live),
+                (40, self._draw_put),
+                (20, self._draw_delete),
+                (25, self._draw_read),
+                (25, self._draw_txn),
+                (3, self._draw_compaction),
+                (3, self._draw_grant),
+                (2, self._draw_revocation),
+                (40, self._draw_renewal),
+                (5, self._draw_time_to_live),
             )
             for _ in range(weight)
         ]
 
-    def next(self) -> Request:
+    def draw(self) -> Request:
         """Draw the next request."""
         return self._stream.choose(self._kinds)()
 
@@ -80,85 +80,85 @@ class Requests:
 
     # ---- parts
 
-    def _key(self) -> bytes:
+    def _draw_key(self) -> bytes:
         return self._stream.choose(KEYS)
 
-    def _value(self) -> bytes:
+    def _make_value(self) -> bytes:
         self._count += 1
         return b"%d-%d" % (self._client, self._count)
 
-    def _lease(self) -> int:
+    def _draw_lease(self) -> int:
         """Draw one of the last leases that were not revoked. An older one may have expired long ago."""
         return self._stream.choose(self._leases[-2:]) if self._leases else 0
 
-    def _past(self) -> int:
+    def _draw_past_revision(self) -> int:
         return max(1, self._revision - self._stream.below(RECENT))
 
-    def _span(self) -> tuple[bytes, bytes]:
+    def _draw_key_range(self) -> tuple[bytes, bytes]:
         """Draw a bounded range of keys, or an open one."""
-        return (self._key(), FROM_KEY) if self._stream.chance(0.5) else (KEYS[0], KEYS[-1])
+        return (self._draw_key(), FROM_KEY) if self._stream.chance(0.5) else (KEYS[0], KEYS[-1])
 
     # ---- requests
 
-    def _put(self) -> PutRequest:
+    def _draw_put(self) -> PutRequest:
         """Draw a put. One with a lease often writes a key of that lease alone, as locks do."""
-        lease = self._lease() if self._stream.chance(0.3) else 0
-        key = b"lock-%d" % lease if lease and self._stream.chance(0.6) else self._key()
-        return PutRequest(key, self._value(), lease, prev_kv=self._stream.chance(0.3))
+        lease = self._draw_lease() if self._stream.chance(0.3) else 0
+        key = b"lock-%d" % lease if lease and self._stream.chance(0.6) else self._draw_key()
+        return PutRequest(key, self._make_value(), lease, prev_kv=self._stream.chance(0.3))
 
-    def _delete(self) -> DeleteRangeRequest:
+    def _draw_delete(self) -> DeleteRangeRequest:
         if self._stream.chance(0.2):
-            return DeleteRangeRequest(*self._span())
-        return DeleteRangeRequest(self._key())
+            return DeleteRangeRequest(*self._draw_key_range())
+        return DeleteRangeRequest(self._draw_key())
 
-    def _range(self) -> RangeRequest:
+    def _draw_read(self) -> RangeRequest:
         """Draw a read of one key or several, at the latest revision or a past one."""
-        key, end = self._span() if self._stream.chance(0.5) else (self._key(), b"")
+        key, end = self._draw_key_range() if self._stream.chance(0.5) else (self._draw_key(), b"")
         request = RangeRequest(key, end, serializable=self._stream.chance(0.2), keys_only=self._stream.chance(0.1))
         if self._stream.chance(0.2):
             request = request._replace(limit=self._stream.between(1, 3))
         if self._stream.chance(0.2):
             request = request._replace(sort_order=self._stream.below(3), sort_target=self._stream.below(6))
-        return request._replace(revision=self._past()) if self._stream.chance(0.2) else request
+        return request._replace(revision=self._draw_past_revision()) if self._stream.chance(0.2) else request
 
-    def _txn(self) -> TxnRequest:
+    def _draw_txn(self) -> TxnRequest:
         """Draw a compare-and-swap, or several operations, which may be an invalid combination."""
-        key = self._key()
-        compare = Compare(target=CompareTarget.MOD, key=key, mod_revision=self._past())
+        key = self._draw_key()
+        compare = Compare(target=CompareTarget.MOD, key=key, mod_revision=self._draw_past_revision())
         if self._stream.chance(0.5):
-            return TxnRequest((compare,), (PutRequest(key, self._value()),), (RangeRequest(key),))
+            return TxnRequest((compare,), (PutRequest(key, self._make_value()),), (RangeRequest(key),))
         if self._stream.chance(0.1):  # rejected: it keeps the value of a key that it has deleted
             return TxnRequest((), (DeleteRangeRequest(key, FROM_KEY), PutRequest(key, ignore_value=True)))
-        return TxnRequest((), tuple([self._operation() for _ in range(self._stream.between(1, 4))]))
+        return TxnRequest((), tuple([self._draw_txn_operation() for _ in range(self._stream.between(1, 4))]))
 
-    def _operation(self) -> RequestOp:
+    def _draw_txn_operation(self) -> RequestOp:
         kind = self._stream.below(5)
         if kind == 0:
-            return DeleteRangeRequest(*self._span())
+            return DeleteRangeRequest(*self._draw_key_range())
         if kind == 1:
-            return RangeRequest(self._key(), revision=FUTURE if self._stream.chance(0.2) else 0)
+            return RangeRequest(self._draw_key(), revision=FUTURE if self._stream.chance(0.2) else 0)
         if kind == 2:
-            return TxnRequest((), (self._put(),))
-        return self._put()
+            return TxnRequest((), (self._draw_put(),))
+        return self._draw_put()
 
-    def _compact(self) -> CompactionRequest:
+    def _draw_compaction(self) -> CompactionRequest:
         """Draw a compaction, often at the revision of a deletion, which watches must then still be able to deliver."""
-        revision = self._deleted if self._deleted and self._stream.chance(0.8) else self._past()
+        revision = self._deleted if self._deleted and self._stream.chance(0.8) else self._draw_past_revision()
         return CompactionRequest(revision, physical=self._stream.chance(0.5))
 
-    def _grant(self) -> LeaseGrantRequest:
+    def _draw_grant(self) -> LeaseGrantRequest:
         """Draw a grant. It has an id, so that repeating it after a lost response has no effect."""
         self._count += 1
         return LeaseGrantRequest(self._stream.between(*TTL_S), 1_000_000 * (self._client + 1) + self._count)
 
-    def _revoke(self) -> Request:
-        return LeaseRevokeRequest(self._leases.pop()) if self._leases else self._grant()
+    def _draw_revocation(self) -> Request:
+        return LeaseRevokeRequest(self._leases.pop()) if self._leases else self._draw_grant()
 
-    def _renew(self) -> Request:
-        return LeaseKeepAliveRequest(self._lease()) if self._leases else self._grant()
+    def _draw_renewal(self) -> Request:
+        return LeaseKeepAliveRequest(self._draw_lease()) if self._leases else self._draw_grant()
 
-    def _time_to_live(self) -> Request:
-        return LeaseTimeToLiveRequest(self._lease(), keys=True) if self._leases else self._grant()
+    def _draw_time_to_live(self) -> Request:
+        return LeaseTimeToLiveRequest(self._draw_lease(), keys=True) if self._leases else self._draw_grant()
 
 
 def _has_deleted(response: object) -> bool:

@@ -10,22 +10,22 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, simulated
+from kubeproof.conformance.run.simulation import Outcome, run_simulation
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.recording import Recording
-from kubeproof.conformance.systems.etcd.simulation.clients import Client, Holder
+from kubeproof.conformance.systems.etcd.simulation.clients import Client, LeaseHolder
 from kubeproof.conformance.systems.etcd.simulation.members import Members
-from kubeproof.conformance.systems.etcd.simulation.operators import Operator
-from kubeproof.conformance.systems.etcd.simulation.plan import LEADER_PAUSE, Plan, plan_from, plan_of
+from kubeproof.conformance.systems.etcd.simulation.operators import Administrator
+from kubeproof.conformance.systems.etcd.simulation.plan import LEADER_PAUSE, Plan, make_plan, parse_plan
 from kubeproof.conformance.systems.etcd.simulation.requests import TTL_S
-from kubeproof.conformance.systems.etcd.simulation.rest import Problem, ended, problems
+from kubeproof.conformance.systems.etcd.simulation.rest import Problem, check_convergence, find_panics
 from kubeproof.conformance.systems.etcd.simulation.watchers import Watcher
 from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.control_plane.bugs import switched_on
@@ -43,7 +43,7 @@ ELECTED_S = 5
 """The time in which the first leader is elected."""
 FAULTS_S = 60
 """The time during which faults happen."""
-REST_S = 15 + 2 * TTL_S[1]
+CONVERGENCE_S = 15 + 2 * TTL_S[1]
 """The time after the last fault: requests end, and leases expire, which a new leader may have extended."""
 FAULT_EVERY_S = 4.0
 """The mean time between two faults."""
@@ -64,7 +64,7 @@ members may crash. Only few responses are buffered for a slow watcher.
 """
 QUOTA_BYTES = 30_000
 """Members run out of space unless they are compacted and defragmented from time to time."""
-ANSWERED_S = 2
+PROGRESS_RESPONSE_S = 2
 ALWAYS_CHECKED = "members_run", "members_agree", "leases_end", "progress_reported"
 """The properties that are checked on the converged members."""
 LACKING = {
@@ -85,21 +85,21 @@ def simulate(
     limits: Limits | None = None,
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
-    plan = plan_of(nodes, seed, faults, bug)
-    return simulated("etcd", SimulationDetails(**plan._asdict()), partial(run_into, plan), out, limits)
+    plan = make_plan(nodes, seed, faults, bug)
+    return run_simulation("etcd", SimulationDetails(**plan._asdict()), partial(run_into, plan), out, limits)
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
     """Return a function that writes the Run with these options again, or None for another Run. Raises InvalidInput."""
     if options.get("simulation") != "etcd":
         return None
-    plan = plan_from(options)
+    plan = parse_plan(options)
     return partial(run_into, plan)
 
 
 def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
     """Run a plan and write its Run."""
-    with without_collector():
+    with pause_collector():
         return _Simulation(plan, limits, file).run()
 
 
@@ -122,71 +122,73 @@ class _Simulation:
         )
         self._cluster = Cluster(self._world, options, Unobserved())
         self._members = Members(self._world, self._cluster.etcd, self._cluster.store_ports, self._recording)
-        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened, lasts=_lasts)
+        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._record_fault, lasts=_get_fault_duration)
 
     def run(self) -> Outcome:
         """Run all phases, and then check the clients' history and the members."""
         try:
-            self._pass(ELECTED_S)
-            watchers = self._work()
-            if panics := [*ended(self._cluster.etcd)]:
-                return self._violated(panics)
+            self._advance(ELECTED_S)
+            watchers = self._run_workload()
+            if panics := [*find_panics(self._cluster.etcd)]:
+                return self._report_violations(panics)
             checked = judge(read_run("", iter([bytes(self._lines.written)])), self._limits)
         except LimitReached as limit:
-            return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
+            return Outcome(Verdict.UNKNOWN, None, str(limit), self._collect_details())
         in_history = [(violation.property, violation.reason) for violation in checked.violations]
         lacking = {**checked.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
         lacking = {name: why for name, why in lacking.items() if name not in ALWAYS_CHECKED}
         held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS and name not in ALWAYS_CHECKED]
         held += [name for name in (*ALWAYS_CHECKED, *LACKING) if name not in lacking]
-        if violations := [*in_history, *self._members.broken, *problems(self._cluster.etcd, watchers)]:
-            return self._violated(violations, held, lacking)
+        if violations := [*in_history, *self._members.broken, *check_convergence(self._cluster.etcd, watchers)]:
+            return self._report_violations(violations, held, lacking)
         unknown = [name for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN]
-        details = self._details() | judged_as(held, (), lacking | dict.fromkeys(unknown, checked.remark))
+        details = self._collect_details() | record_verdicts(held, (), lacking | dict.fromkeys(unknown, checked.remark))
         if unknown:
             return Outcome(Verdict.UNKNOWN, unknown[0], checked.remark, details)
         return Outcome(Verdict.HOLDS, None, "", details)
 
-    def _violated(self, violations: list[Problem], held: Collection[str] = (), lacking: Mapping[str, str] = {}) -> Outcome:
+    def _report_violations(
+        self, violations: list[Problem], held: Collection[str] = (), lacking: Mapping[str, str] = {}
+    ) -> Outcome:
         """Return the outcome with the first violation. Its details name all violated properties."""
         names = [*dict.fromkeys(name for name, _ in violations)]
-        details = self._details() | judged_as(held, names, lacking)
+        details = self._collect_details() | record_verdicts(held, names, lacking)
         details.violated = names
         return Outcome(Verdict.VIOLATED, *violations[0], details)
 
-    def _work(self) -> list[Watcher]:
+    def _run_workload(self) -> list[Watcher]:
         """Run the clients while faults happen, then stop both and let the cluster converge."""
         members = self._members
-        actors: list[Client | Holder | Operator] = [
-            Operator(members),
+        actors: list[Client | LeaseHolder | Administrator] = [
+            Administrator(members),
             *(Client(members, number) for number in range(CLIENTS)),
-            *(Holder(members, number, renews=number > 0) for number in range(HOLDERS)),
+            *(LeaseHolder(members, number, renews=number > 0) for number in range(HOLDERS)),
         ]
         watchers = [Watcher(members, number) for number in range(len(members.ports))]
         self._faults.start()
-        self._pass(FAULTS_S)
+        self._advance(FAULTS_S)
         for actor in actors:
             actor.is_calm = True
         self._faults.heal()
-        self._pass(REST_S)
+        self._advance(CONVERGENCE_S)
         for watcher in watchers:
             watcher.request_progress()
-        self._pass(ANSWERED_S)
+        self._advance(PROGRESS_RESPONSE_S)
         return watchers
 
-    def _happened(self, name: str, where: str, seconds: int) -> None:
+    def _record_fault(self, name: str, where: str, seconds: int) -> None:
         self._recording.write("fault", "environment", name=name, where=where, seconds=seconds)
 
-    def _pass(self, seconds: int) -> None:
+    def _advance(self, seconds: int) -> None:
         for _ in range(seconds):
             self._world.run(self._world.now_ms + 1000)
             self._limits.check()
 
-    def _details(self) -> SimulationDetails:
+    def _collect_details(self) -> SimulationDetails:
         return SimulationDetails(simulated_s=self._world.now_ms // 1000, environment=self._faults.happened)
 
 
-def _lasts(fault: str) -> tuple[int, int]:
+def _get_fault_duration(fault: str) -> tuple[int, int]:
     return LEADER_PAUSE_S if fault == LEADER_PAUSE else FAULT_LASTS_S
 
 

@@ -38,7 +38,7 @@ BUSY_MS = 500, 3000
 
 
 @dataclass(slots=True)
-class Watching:
+class WatchSession:
     """An open stream of watches, with its recorder."""
 
     stream: StoreStream
@@ -47,20 +47,20 @@ class Watching:
     """The highest revision at which a watch starts. No progress is reported until the store has reached it."""
     awaits_progress: bool = False
 
-    def ask(self, request: WatchRequest) -> None:
+    def send(self, request: WatchRequest) -> None:
         """Send a request."""
         if isinstance(request, WatchCreateRequest):
             self.last_start = max(self.last_start, request.start_revision)
         else:
             self.awaits_progress = True
-        self.recorded.request(request)
+        self.recorded.write_request(request)
         self.stream.request(request)
 
     def take(self) -> Iterator[WatchResponse]:
         """Yield and record the responses that have arrived."""
         while self.stream.responses:
             response = self.stream.responses.pop(0)
-            self.recorded.response(response)
+            self.recorded.write_response(response)
             if response.watch_id == INVALID_WATCH_ID and not response.created:
                 self.awaits_progress = False
             yield response
@@ -75,11 +75,11 @@ class Watcher:
         self._next_revision = 1
         self._ahead = AHEAD if number % 2 else 0
         self._random = members.world.stream(f"watcher-{number}")
-        self._watching: Watching | None = None
+        self._watching: WatchSession | None = None
         self._is_calm = False
-        members.world.after(RETRY_MS, self._look)
+        members.world.after(RETRY_MS, self._tick)
 
-    def _look(self) -> None:
+    def _tick(self) -> None:
         """Open a stream if there is none, or send another request."""
         members = self._members
         if self._is_calm:
@@ -90,33 +90,35 @@ class Watcher:
             if self._random.chance(BUSY):
                 self._pause(self._watching.stream)
             self._create(self._watching)
-        elif (index := members.running(self._place)) is not None:
+        elif (index := members.find_running(self._place)) is not None:
             self._open(index)
-        members.world.after(self._random.between(*WATCH_MS), self._look)
+        members.world.after(self._random.between(*WATCH_MS), self._tick)
 
     def _open(self, index: int) -> None:
         self._place = index + 1  # for the next time
         port = self._members.ports[index]
-        self._watching = watching = Watching(port.open(self._take), self._members.recording.stream(port.name))
-        watching.ask(WatchCreateRequest(b"\0", FROM_KEY, self._next_revision, prev_kv=True))
-        watching.ask(WatchCreateRequest(b"\0", FROM_KEY, self._members.compacted))
-        watching.ask(WatchProgressRequest())
+        self._watching = watching = WatchSession(
+            port.open(self._handle_responses), self._members.recording.open_stream(port.name)
+        )
+        watching.send(WatchCreateRequest(b"\0", FROM_KEY, self._next_revision, prev_kv=True))
+        watching.send(WatchCreateRequest(b"\0", FROM_KEY, self._members.compacted))
+        watching.send(WatchProgressRequest())
 
     def _pause(self, stream: StoreStream) -> None:
         """Read nothing for a while."""
         stream.read(is_reading=False)
         self._members.world.after(self._random.between(*BUSY_MS), lambda: stream.read(is_reading=True))
 
-    def _create(self, watching: Watching) -> None:
+    def _create(self, watching: WatchSession) -> None:
         """Request progress, in half of the cases after starting another watch at a past or future revision."""
         if self._random.chance(0.5):
             start = max(1, self._next_revision + self._random.between(-BEHIND, self._ahead) - 1)
             if self._random.chance(0.4):
                 start = self._members.compacted
-            watching.ask(WatchCreateRequest(self._random.choose(KEYS), FROM_KEY, start, prev_kv=self._random.chance(0.5)))
-        watching.ask(WatchProgressRequest())
+            watching.send(WatchCreateRequest(self._random.choose(KEYS), FROM_KEY, start, prev_kv=self._random.chance(0.5)))
+        watching.send(WatchProgressRequest())
 
-    def _take(self) -> None:
+    def _handle_responses(self) -> None:
         """Track the revision from which to resume. Watch 0 is that of all keys."""
         if not self._watching:
             return
@@ -133,9 +135,9 @@ class Watcher:
         self._is_calm = True
         if self._watching:
             self._watching.stream.read(is_reading=True)
-            self._watching.ask(WatchProgressRequest())
+            self._watching.send(WatchProgressRequest())
 
-    def is_unanswered(self, revision: int) -> bool:
+    def is_progress_overdue(self, revision: int) -> bool:
         """Return whether the request for progress has no response, although no watch starts after this revision."""
         return self._watching is not None and self._watching.awaits_progress and self._watching.last_start <= revision
 

@@ -14,7 +14,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.format import Named, Rejected
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import shown
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import format_compared_value
 
 
 class Agreement(NamedTuple):
@@ -31,7 +31,9 @@ class Mismatch(Rejected):
         self, same: Agreement, line: int, where: Iterable[str], place: CheckDetails, expected: object, seen: object
     ) -> None:
         self._line = line
-        self._facts = place | CheckDetails(line=line, expected=shortened(shown(expected)), seen=shortened(shown(seen)))
+        self._facts = place | CheckDetails(
+            line=line, expected=shortened(format_compared_value(expected)), seen=shortened(format_compared_value(seen))
+        )
         self._what = f"{': '.join(filter(None, where))}: expected {self._facts.expected}, got {self._facts.seen}"
         super().__init__(same.id, self._what)
 

@@ -22,7 +22,7 @@ BEGIN = 1_767_225_600.0
 QUIET_S = 3.0
 """A cluster counts as converged once nothing has changed for this many seconds."""
 ROUNDS_MAX = 5000
-UNNOTICED = "leases", "events"
+BACKGROUND_KINDS = "leases", "events"
 """The kinds that are still written in a converged cluster."""
 
 
@@ -32,15 +32,15 @@ class Cluster(Processes):
     def __init__(self, seed: int = 0, release: Release = MIXED) -> None:
         self.now = BEGIN
         self.writes: MutableSequence[Write] = []
-        """All writes, except those of `UNNOTICED`."""
+        """All writes, except those of `BACKGROUND_KINDS`."""
         self._changed_at = self.now
         self.send = ReportingServer(
-            lambda: timestamp(self.now), Random(seed), self._note, settings=Settings(release=release)
+            lambda: timestamp(self.now), Random(seed), self._record_write, settings=Settings(release=release)
         ).handle
         super().__init__(self.send, lambda: self.now, rounds_max=ROUNDS_MAX)
 
-    def _note(self, write: Write) -> None:
-        if write.kind not in UNNOTICED:
+    def _record_write(self, write: Write) -> None:
+        if write.kind not in BACKGROUND_KINDS:
             self.writes.append(write)
             self._changed_at = self.now
 
@@ -49,7 +49,7 @@ class Cluster(Processes):
         end = self.now + seconds
         self.converge(lambda: self._advance(end))
 
-    def rest(self, seconds: float, longest_s: float, quiet_s: float = QUIET_S) -> None:
+    def run_until_quiet(self, seconds: float, longest_s: float, quiet_s: float = QUIET_S) -> None:
         """Run until nothing has changed for `quiet_s`, but at least for `seconds` and at most for `longest_s`."""
         earliest_end = self.now + seconds
         latest_end = self.now + longest_s

@@ -17,12 +17,12 @@ Order = Callable[[Iterator[str]], Iterator[str]]
 """Chooses who gets a turn in a round. It is given the names of the processes with work, in the order of their first start."""
 
 
-def round_robin(ready: Iterator[str]) -> Iterator[str]:
+def choose_round_robin(ready: Iterator[str]) -> Iterator[str]:
     """Give a turn to every process that has work."""
     return ready
 
 
-def by_priority(ready: Iterator[str]) -> Iterator[str]:
+def choose_by_priority(ready: Iterator[str]) -> Iterator[str]:
     """Give a turn to the first, so that a process works only while all earlier ones are idle."""
     return islice(ready, 1)
 
@@ -42,7 +42,7 @@ class Processes:
         handle: Handle,
         now: Callable[[], float],
         notify: Callable[[], None] = lambda: None,
-        order: Order = round_robin,
+        order: Order = choose_round_robin,
         rounds_max: float = inf,
     ) -> None:
         self._handle = handle

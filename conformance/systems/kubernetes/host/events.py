@@ -7,7 +7,7 @@ after. `ReportingServer` passes each event of its store through a `Decoder`.
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write, actor_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write, identify_actor
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.storage.changes import shared
 from kubeproof.impl.store.records import Event, EventType, KeyValue
@@ -39,7 +39,7 @@ class Decoder:
         elif old is None:
             return None
         kind = key.removeprefix(PREFIX).partition(b"/")[0].decode()
-        return Write(actor_of(request.headers.get("user-agent", "")), kind, old, new, request, event.kv.mod_revision, time)
+        return Write(identify_actor(request.headers.get("user-agent", "")), kind, old, new, request, event.kv.mod_revision, time)
 
 
 def _decode(pair: KeyValue) -> Object | None:

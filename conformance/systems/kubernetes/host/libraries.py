@@ -16,14 +16,14 @@ class _Installed:
 
     def pattern(self, text: str) -> Pattern:
         """Compile a regular expression. Raises ValueError with the reason."""
-        return _pattern(text)
+        return _compile_pattern(text)
 
 
 LIBRARIES: Libraries = _Installed()
 
 
 @lru_cache(1024)
-def _pattern(text: str) -> Pattern:
+def _compile_pattern(text: str) -> Pattern:
     import re2
 
     options = re2.Options()

@@ -14,9 +14,9 @@ from random import Random
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
-from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of
+from kubeproof.conformance.systems.kubernetes.inputs.fields import parse_field_path
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.impl.apiserver import storage
@@ -31,14 +31,14 @@ ALLOCATED = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort"
 """Whether these fields of a Service are valid depends on the address ranges of a cluster, which no manifest tells."""
 
 
-def new_server() -> Alone:
+def start_server() -> Alone:
     """Return an in-process API server with a fixed clock."""
     return Alone(lambda: NOW, Random(0), libraries=LIBRARIES)
 
 
 def validate(objects: Iterable[Found]) -> None:
     """Raise InvalidInput for the first manifest that the API server rejects. What a cluster has saved is valid."""
-    server = new_server()
+    server = start_server()
     # Admission reads LimitRanges, classes and accounts. Pods and claims come after them.
     for found in sorted(objects, key=lambda found: found.kind.name in ("Pod", "PersistentVolumeClaim")):
         if found.is_saved and found.kind.name in ("LimitRange", "PriorityClass", "RuntimeClass"):
@@ -46,28 +46,28 @@ def validate(objects: Iterable[Found]) -> None:
         elif not found.is_saved:
             prepare_namespace(server, found.value)
             is_dry = found.kind.name in ("ResourceQuota", *WEBHOOKS)
-            response = create(server, found.kind, without_addresses(found.value), is_dry=is_dry)
+            response = create(server, found.kind, strip_addresses(found.value), is_dry=is_dry)
             if response.code >= 300 and response.code != 409:
-                raise rejection(found, response)
+                raise make_rejection_error(found, response)
 
 
 def prepare_namespace(server: Alone, value: Object) -> None:
     """Create the namespace of an object, and the account of its pods. Few inputs have them."""
     if namespace := value["metadata"].get("namespace"):
         create(server, BY_RESOURCE["namespaces"], {"metadata": {"name": namespace}})
-    if template := template_of(value):
+    if template := find_pod_template(value):
         account = template["spec"].get("serviceAccountName") or "default"
         create(server, BY_RESOURCE["serviceaccounts"], {"metadata": {"name": account, "namespace": namespace}})
 
 
-def resource_of(kind: Kind) -> requests.Resource:
+def make_resource(kind: Kind) -> requests.Resource:
     """Return the collection of a kind."""
     return requests.Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)
 
 
 def create(server: Alone, kind: Kind, value: Object, *, is_dry: bool = False) -> Response:
     """Send an object to the server."""
-    request = requests.create(resource_of(kind).path(value["metadata"].get("namespace", "")), value)
+    request = requests.create(make_resource(kind).path(value["metadata"].get("namespace", "")), value)
     return server.handle(request._replace(query={"dryRun": "All"} if is_dry else {}))
 
 
@@ -81,27 +81,27 @@ def store(server: Alone, found: Found) -> None:
             server.run(storage.delete(key))
         server.run(storage.create(key, found.kind.strategy.stored(deepcopy(found.value | {"metadata": metadata}))))
     except storage.InvalidKey:
-        raise invalid(found, f"metadata: expected a valid name and namespace, got {key}", "metadata") from None
+        raise make_object_error(found, f"metadata: expected a valid name and namespace, got {key}", "metadata") from None
 
 
-def rejection(found: Found, response: Response, prefix: str = "") -> InvalidInput:
+def make_rejection_error(found: Found, response: Response, prefix: str = "") -> InvalidInput:
     """Return the error for an object that the server has rejected, at the line of the first field that it names."""
     causes = [cause for cause in (response.body.get("details") or {}).get("causes", ()) if cause.get("field")]
     if response.code != 422 or not causes:
-        return invalid(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
+        return make_object_error(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
     field = causes[0]["field"]
     message = causes[0]["message"]
-    return invalid(found, prefix + conceal_rejection(f"{field}: {UNRENDERED if '{{' in message else message}"), field)
+    return make_object_error(found, prefix + conceal_rejection(f"{field}: {UNRENDERED if '{{' in message else message}"), field)
 
 
-def invalid(found: Found, problem: str, field: str = "") -> InvalidInput:
+def make_object_error(found: Found, problem: str, field: str = "") -> InvalidInput:
     """Return an error about an object, at the line of a field such as spec.containers[0].name."""
     if found.origin is None:
         return InvalidInput(str(found.ref), None, problem)
-    return Manifest(found.value, found.origin).invalid(problem, *keys_of(field, found.value))
+    return Manifest(found.value, found.origin).invalid(problem, *parse_field_path(field, found.value))
 
 
-def without_addresses(value: Object) -> Object:
+def strip_addresses(value: Object) -> Object:
     """Remove the addresses and node ports that a Service requests. Other objects are returned unchanged."""
     if value["kind"] != "Service":
         return value

@@ -120,11 +120,11 @@ def find_predecessor(
     """Return the deployed version of an application: the one at the same place in the old folder. A new one has none."""
     if len(old) == 1 and not any(map(os.path.isdir, old_paths)):
         return old[0]
-    location = _relate(application, paths)
-    return next((candidate for candidate in old if _relate(candidate, old_paths) == location), None)
+    location = _relativize(application, paths)
+    return next((candidate for candidate in old if _relativize(candidate, old_paths) == location), None)
 
 
-def _relate(application: Application, roots: Sequence[str]) -> list[Path]:
+def _relativize(application: Application, roots: Sequence[str]) -> list[Path]:
     """Return the folder of an application and its values files, each relative to the root that contains it."""
     chart = application.chart
     names = [chart.folder, *chart.values] if chart else [application.name]
@@ -152,7 +152,7 @@ def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> lis
     parts = {folder: read_parts(folder) for folder in tree.kustomizations}
     bases = {base for own in parts.values() for base in own.folders[1:]}
     used = {file for own in parts.values() for file in (*own.resources, *own.others)}
-    plain = _Plain(limits, tree.kustomizations)
+    plain = _PlainFiles(limits, tree.kustomizations)
     for file in tree.files:
         if Path(os.path.realpath(file)) not in used:
             plain.add(file)
@@ -234,7 +234,7 @@ def _find_values(chart: Path, charts: Sequence[Path], others: Sequence[Path]) ->
     return [*sorted(inside), *outside]
 
 
-class _Plain:
+class _PlainFiles:
     """The files that belong to no chart and no kustomization, sorted by what is in them."""
 
     def __init__(self, limits: Limits, kustomizations: Sequence[Path]) -> None:

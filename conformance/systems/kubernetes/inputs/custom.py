@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, evaluate, fill, is_true
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import RENDERS, explain_ownership, is_built_in_group
-from kubeproof.conformance.systems.kubernetes.inputs.versions import group_of
+from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.objects.fields import owners
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.strategy import Object
@@ -70,7 +70,7 @@ def expand(objects: Sequence[Found], decoder: Decoder, own: Sequence[Description
     parents = {parent for found in objects for parent in _list_parents(found)}
     has_saved_workloads = any(found.is_saved and found.kind.name in ROLLING for found in objects)
     for ref, manifest in decoder.custom:
-        kind = f"{ref.kind}.{group_of(manifest)}"
+        kind = f"{ref.kind}.{get_api_group(manifest)}"
         descriptions = [description for description in own if kind in description.kinds]
         if not descriptions:
             descriptions = [description for description in read_shipped() if kind in description.kinds]
@@ -142,7 +142,7 @@ def _build(owner: Ref, manifest: Manifest, description: Description) -> Found:
     value = {"apiVersion": VERSIONS[description.like], "kind": description.like, "metadata": metadata, "spec": spec}
     origin = replace(manifest.origin, first_line=manifest.origin.line, text=json.dumps(value), is_rendered=True, owner=str(owner))
     # The schema of a custom kind may have more fields than the built-in one.
-    [found] = Decoder(is_strict=False).decoded([Manifest(value, origin)])
+    [found] = Decoder(is_strict=False).decode_all([Manifest(value, origin)])
     return found
 
 

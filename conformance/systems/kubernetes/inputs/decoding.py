@@ -15,11 +15,11 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.inputs import versions
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED, Origin
-from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of, unknown_fields
+from kubeproof.conformance.systems.kubernetes.inputs.fields import find_unknown_fields, parse_field_path
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, drop_gated_fields, repeated_keys, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
@@ -56,7 +56,7 @@ class Found(NamedTuple):
     @property
     def ref(self) -> Ref:
         """Its kind, namespace and name."""
-        return ref_of(self.value)
+        return make_ref(self.value)
 
 
 @dataclass(slots=True)
@@ -77,36 +77,36 @@ class Decoder:
     remarks: dict[str, str] = field(default_factory=dict)
     """Notes on what was not read as it is written. Only the first note for each key is kept."""
 
-    def decoded(self, manifests: Iterable[Manifest], namespace: str | None = None) -> list[Found]:
+    def decode_all(self, manifests: Iterable[Manifest], namespace: str | None = None) -> list[Found]:
         """Decode the relevant objects. Those without a namespace get `namespace`, or their chart's. Raises InvalidInput."""
         wanted = []
         manifests = [*manifests]
         custom = []
         for manifest in manifests:
-            if _is_passing_hook(manifest):
+            if _is_transient_hook(manifest):
                 self.hooks.append(manifest)
-            elif kind := versions.kind_of(manifest, self.resources):
+            elif kind := versions.resolve_kind(manifest, self.resources):
                 wanted.append((kind, manifest))
-            elif versions.is_custom(manifest) or versions.group_of(manifest) == NOT_RUN:
-                self.ignored[f"{manifest.value['kind']}.{versions.group_of(manifest)}".rstrip(".")] += 1
+            elif versions.is_custom(manifest) or versions.get_api_group(manifest) == NOT_RUN:
+                self.ignored[f"{manifest.value['kind']}.{versions.get_api_group(manifest)}".rstrip(".")] += 1
                 custom.append(manifest)
         # Other custom objects, such as ServiceMonitors, often go to the namespace of their controller.
         owners = [other for other in custom if has_pods(other.value)]
-        self.chart_namespace = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced] + owners)
+        self.chart_namespace = _guess_chart_namespace([manifest for kind, manifest in wanted if kind.namespaced] + owners)
 
         def refer(manifest: Manifest) -> Ref:
-            own = manifest.metadata.get("namespace") or namespace or self.namespace_for(manifest)
+            own = manifest.metadata.get("namespace") or namespace or self.choose_namespace(manifest)
             return Ref(manifest.value["kind"], str(own), manifest.name)
 
         decisive = {id(manifest) for kind, manifest in wanted if kind.plural in DECISIVE}
         self.unread |= {refer(other): other for other in manifests if id(other) not in decisive and other.name}
         self.custom += [(refer(other), other) for other in custom]
         return [
-            self.decode(kind, manifest, namespace or self.namespace_for(manifest), number)
+            self.decode(kind, manifest, namespace or self.choose_namespace(manifest), number)
             for number, (kind, manifest) in enumerate(wanted)
         ]
 
-    def namespace_for(self, manifest: Manifest) -> str:
+    def choose_namespace(self, manifest: Manifest) -> str:
         """Return the namespace that an object gets if neither it nor the user names one."""
         return (manifest.origin.source and self.chart_namespace) or "default"
 
@@ -115,14 +115,14 @@ class Decoder:
         if removed := versions.SAME_MEANING.get((version := manifest.value["apiVersion"], kind.name)):
             remark = f"{manifest} is read as {kind.api_version}: since Kubernetes {removed} a cluster rejects {version}"
             self.remarks.setdefault(f"{version} {kind.name}", f"{manifest.origin}: {remark}")
-            manifest = versions.converted(manifest, kind)
+            manifest = versions.convert_version(manifest, kind)
         for name in drop_gated_fields(manifest.value, type_of(kind.api_version, kind.name), self.release):
             self._note_dropped(manifest, name)
         try:
             value, problems = decode(manifest.value, kind.api_version, kind.name)
         except NotDecodable as error:
             problem = f"{error.path.removeprefix('.')}: {UNRENDERED}" if "{{" in str(error) else str(error)
-            keys = keys_of(error.path, manifest.value)
+            keys = parse_field_path(error.path, manifest.value)
             if find_confidential([key for key in keys if isinstance(key, str)]):
                 problem = problem.partition(", found ")[0]
             raise manifest.invalid(problem, *keys) from None
@@ -159,11 +159,11 @@ class Decoder:
         """Reject or note unknown fields. Those in a dump are never errors, since its cluster may be newer than the reference."""
         if not type_:
             return
-        for unknown in unknown_fields(manifest.value, type_):
+        for unknown in find_unknown_fields(manifest.value, type_):
             if self.is_strict and not is_saved:
                 raise manifest.invalid(str(unknown), *unknown.keys)
             if unknown.keys[0] != "status" and (key := f"{unknown.types[-1].name}.{unknown.keys[-1]}") not in self.remarks:
-                line = manifest.origin.line_of(*unknown.keys)
+                line = manifest.origin.find_line(*unknown.keys)
                 self.remarks[key] = f"{manifest.origin.file}:{line}: {manifest}: ignored {unknown}"
 
     def _note_repeated(self, manifest: Manifest) -> None:
@@ -174,7 +174,7 @@ class Decoder:
             self.remarks.setdefault(key, f"{location}: {manifest} has the field {key} twice, and the last one counts")
 
 
-def template_of(value: Object) -> Object | None:
+def find_pod_template(value: Object) -> Object | None:
     """Return the pod template of a workload, or None for another object. A pod is its own template."""
     if value["kind"] == "Pod":
         return value
@@ -191,25 +191,25 @@ def _is_saved(value: Object) -> bool:
     return has_phase or "resourceVersion" in value["metadata"] or "uid" in value["metadata"]
 
 
-def _metadata(manifest: Manifest, name: str) -> Any:
+def _get_metadata_field(manifest: Manifest, name: str) -> Any:
     metadata = manifest.value.get("metadata")
     return metadata.get(name) if isinstance(metadata, dict) else None
 
 
-def _is_passing_hook(manifest: Manifest) -> bool:
+def _is_transient_hook(manifest: Manifest) -> bool:
     """Whether an object is a test or a hook of Helm that is not there, or has ended, once the release is installed."""
-    annotations = _metadata(manifest, "annotations")
-    if not isinstance(annotations, dict) or HOOK not in annotations or _metadata(manifest, "uid"):
+    annotations = _get_metadata_field(manifest, "annotations")
+    if not isinstance(annotations, dict) or HOOK not in annotations or _get_metadata_field(manifest, "uid"):
         return False
     is_created = LASTING_HOOKS.intersection(re.split(r"[\s,]+", str(annotations[HOOK])))
     return not is_created or manifest.value["kind"] in ("Job", "Pod") or "hook-succeeded" in str(annotations.get(HOOK_DELETION))
 
 
-def _namespace_of_chart(manifests: Sequence[Manifest]) -> str | None:
+def _guess_chart_namespace(manifests: Sequence[Manifest]) -> str | None:
     """Guess the release's namespace, into which Helm installs objects without one. Other templates often name it."""
     named = Counter(
-        str(_metadata(manifest, "namespace"))
+        str(_get_metadata_field(manifest, "namespace"))
         for manifest in manifests
-        if manifest.origin.source and _metadata(manifest, "namespace")
+        if manifest.origin.source and _get_metadata_field(manifest, "namespace")
     )
     return next((name for name, _ in named.most_common() if name != "kube-system"), None)

@@ -19,10 +19,10 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import depth_of, read_text
+from kubeproof.conformance.run.ndjson import measure_nesting, read_text
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.inputs.helm_output import strip_helm_output
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, documents
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
 PROMPT = rb"(?:[^\s{\"'].{0,99})?[$#%>] ?"
 COMMAND = re.compile(
@@ -66,33 +66,33 @@ class Origin:
     @property
     def line(self) -> int:
         """The line of its first field."""
-        return self.line_of()
+        return self.find_line()
 
     @property
     def foreign_source(self) -> str | None:
         """The source, unless the file is that template."""
         return None if self.is_rendered and self.source and self.file.endswith(self.source.partition("/")[2]) else self.source
 
-    def line_of(self, *keys: Key) -> int:
+    def find_line(self, *keys: Key) -> int:
         """Return the line of the field at a path, or of its closest ancestor that exists."""
         if self.is_rendered:
             return self.first_line
-        position = _first_key(self.text, 0)
+        position = _find_first_key(self.text, 0)
         value = 0
         for key in keys:
-            found = [member for member in _members(self.text, value) if member.key == key]
+            found = [member for member in _scan_members(self.text, value) if member.key == key]
             if not found:
                 break
-            position = _first_key(self.text, found[-1].start)
+            position = _find_first_key(self.text, found[-1].start)
             value = found[-1].value_start
         return self.first_line + self.text.count("\n", 0, position)
 
-    def invalid(self, problem: str, *keys: Key) -> InvalidInput:
+    def make_error(self, problem: str, *keys: Key) -> InvalidInput:
         """Return an error at the line of a field."""
         source = f" (from {self.foreign_source})" if self.foreign_source else ""
         if self.owner:
             problem = f"{self.owner}, read as {problem}"
-        return InvalidInput(self.file, self.line_of(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}")
+        return InvalidInput(self.file, self.find_line(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}")
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}{f' ({self.foreign_source})' if self.foreign_source else ''}"
@@ -104,12 +104,12 @@ class Document(NamedTuple):
     value: Any
     origin: Origin
 
-    def members(self) -> Iterator[tuple[Key, Document]]:
+    def iter_members(self) -> Iterator[tuple[Key, Document]]:
         """Yield the elements of a list, or the fields of an object. A duplicate key is yielded each time."""
         text = self.origin.text
         line = self.origin.first_line
         counted = 0
-        for member in _members(text, 0):
+        for member in _scan_members(text, 0):
             line = line + text.count("\n", counted, member.value_start)
             counted = member.value_start
             yield member.key, Document(member.value, replace(self.origin, first_line=line, text=text[counted : member.end]))
@@ -144,11 +144,11 @@ def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
         end = command.start() if command else len(text)
         part = text[start:end]
         is_json = JSON.match(part) and b"\n---" not in part and b"\n#" not in part
-        parse = _json_documents if is_json else _yaml_documents
+        parse = _parse_json if is_json else _parse_yaml
         for document in parse(path, line, part):
             limits.check()
             # Since Python 3.14 the JSON decoder accepts values that are too deep for the recursion of later steps.
-            if depth_of(document.value) > DEPTH_MAX:
+            if measure_nesting(document.value) > DEPTH_MAX:
                 raise InvalidInput(path, None, TOO_DEEP)
             if document.value is not None:
                 yield document
@@ -166,7 +166,7 @@ def read_mappings(path: Path) -> list[dict[str, Any]]:
     return [document.value for document in found if isinstance(document.value, dict)]
 
 
-def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:
+def _parse_json(path: str, first_line: int, part: bytes) -> Iterator[Document]:
     """Yield JSON values that follow each other, as in the output of several commands."""
     try:
         text = part.decode()
@@ -188,11 +188,11 @@ def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Documen
         raise InvalidInput(path, None, TOO_DEEP) from None
 
 
-def _yaml_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:
-    lines, sources = _sources(first_line, part)
+def _parse_yaml(path: str, first_line: int, part: bytes) -> Iterator[Document]:
+    lines, sources = _find_sources(first_line, part)
     line = first_line
     try:
-        for text in documents(part):
+        for text in convert_documents(part):
             origin = Origin(path, line, None, text)
             last = bisect(lines, origin.line) - 1
             if last >= 0 and lines[last] >= line:  # An earlier comment belongs to an earlier document.
@@ -200,14 +200,14 @@ def _yaml_documents(path: str, first_line: int, part: bytes) -> Iterator[Documen
             yield Document(json.loads(text), origin)
             line += text.count("\n")
     except NotYaml as error:
-        if template := _template_near(part, error.line):
+        if template := _find_template_near(part, error.line):
             raise InvalidInput(path, first_line + template - 1, UNRENDERED) from None
         # The name of an unknown anchor may be a password that starts with *.
         problem = "unknown anchor; a text that starts with * needs quotes" if "unknown anchor" in error.problem else error.problem
         raise InvalidInput(path, error.line and first_line + error.line - 1, f"expected JSON or YAML: {problem}") from None
 
 
-def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
+def _find_sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
     """Return the line numbers of Helm's `# Source:` comments, and the templates that they name."""
     lines = []
     sources = []
@@ -220,7 +220,7 @@ def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
     return lines, sources
 
 
-def _template_near(part: bytes, line: int | None) -> int | None:
+def _find_template_near(part: bytes, line: int | None) -> int | None:
     """Return the line with `{{` near an error, if any. Elsewhere it proves nothing, since ConfigMaps may contain templates."""
     near = enumerate(part.split(b"\n")[: (line or 0) + 1], 1)
     return next((number for number, text in near if line and number >= line - 2 and TEMPLATE.match(text)), None)
@@ -234,7 +234,7 @@ class _Member(NamedTuple):
     end: int
 
 
-def _members(text: str, at: int) -> Iterator[_Member]:
+def _scan_members(text: str, at: int) -> Iterator[_Member]:
     """Yield the members of the JSON value that starts at a position. A scalar has none."""
     opening = text[at : at + 1]
     end = at + 1
@@ -246,7 +246,7 @@ def _members(text: str, at: int) -> Iterator[_Member]:
         number += 1
 
 
-def _first_key(text: str, at: int) -> int:
+def _find_first_key(text: str, at: int) -> int:
     """Return the position of an object's first key. In converted YAML, its brace is on the line of the preceding key."""
     return _skip(_SPACE, text, at + 1) if text[at : at + 1] == "{" else at
 

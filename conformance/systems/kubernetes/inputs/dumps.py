@@ -1,7 +1,7 @@
 """Helpers for dumps of live clusters, above all the reconstruction of missing ReplicaSets.
 
 A dump has only the kinds that its user has requested, and `kubectl get deployments,pods` lacks the ReplicaSets that link the
-two. `missing_replica_sets` rebuilds them from the pods' owner references and `pod-template-hash` labels, so that the pods are
+two. `infer_replica_sets` rebuilds them from the pods' owner references and `pod-template-hash` labels, so that the pods are
 recognized as those of their Deployment, also in the middle of a rollout.
 """
 
@@ -25,18 +25,18 @@ def is_finished(found: Found) -> bool:
     return found.kind.name == "Pod" and has_ended(found.value)
 
 
-def controller_of(value: Object) -> Ref | None:
+def find_controller_ref(value: Object) -> Ref | None:
     """Return the reference to an object's controlling owner, if it has one."""
-    owner = _controller(value)
+    owner = _find_owner_reference(value)
     return Ref(owner["kind"], value["metadata"].get("namespace", ""), owner["name"]) if owner else None
 
 
-def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
+def infer_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
     """Yield the ReplicaSets that a dump lacks between its Deployments and their pods. A set's name reveals its Deployment."""
     by_ref = {found.ref: found for found in objects}
     pods: dict[Ref, dict[str, list[Object]]] = {}
     for pod in (found.value for found in objects if found.kind.name == "Pod"):
-        owner = controller_of(pod)
+        owner = find_controller_ref(pod)
         suffix = f"-{pod['metadata'].get('labels', {}).get(HASH)}"
         if owner and owner.kind == "ReplicaSet" and owner not in by_ref and owner.name.endswith(suffix):
             ref = Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix))
@@ -51,20 +51,22 @@ def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
             is_changed = not deployment.is_saved and ordered[-1][0]["metadata"]["labels"][HASH] != current
             # If the manifest has a new template, even the youngest set is an earlier one.
             for age, members in enumerate(reversed(ordered), 1 if is_changed else 0):
-                yield Found(BY_RESOURCE["replicasets"], _replica_set(deployment.value, members, age), deployment.origin, True)
+                yield Found(
+                    BY_RESOURCE["replicasets"], _build_replica_set(deployment.value, members, age), deployment.origin, True
+                )
 
 
-def _controller(value: Object) -> Object | None:
+def _find_owner_reference(value: Object) -> Object | None:
     return next((owner for owner in owners(value) if owner.get("controller")), None)
 
 
-def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object:
+def _build_replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object:
     """Return the ReplicaSet of some pods. An `age` above 0 means an earlier template, of which only the hash is known."""
     metadata = deployment["metadata"]
     spec = deployment["spec"]
     first = pods[0]["metadata"]
     hashed = {HASH: first["labels"][HASH]}
-    owner = _controller(pods[0]) or {}
+    owner = _find_owner_reference(pods[0]) or {}
     pod_metadata = spec["template"]["metadata"] | {"labels": spec["template"]["metadata"].get("labels", {}) | hashed}
     if age:
         pod_metadata["annotations"] = pod_metadata.get("annotations", {}) | {"kubeproof.io/earlier-template": hashed[HASH]}

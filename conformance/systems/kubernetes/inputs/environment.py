@@ -1,8 +1,8 @@
 """Supplies the objects that manifests refer to but expect their cluster to have.
 
 A chart often names a PriorityClass, RuntimeClass, StorageClass or existing claim without defining it. Taken literally, none of
-its pods could run. So `assumed` makes up a plausible object for each, together with a sentence that the report of `kubeproof
-manifests` lists as an assumption.
+its pods could run. So `assume_missing` makes up a plausible object for each, together with a sentence that the report of
+`kubeproof manifests` lists as an assumption.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -24,7 +24,7 @@ Assumed = tuple[Found, str]
 """An object, and the sentence that tells the user of it."""
 
 
-def assumed(objects: Sequence[Found]) -> list[Assumed]:
+def assume_missing(objects: Sequence[Found]) -> list[Assumed]:
     """Return made-up objects for those that are missing.
 
     Nothing is made up for a kind of which the input is complete. A dump that has any object of a kind has them all, and
@@ -38,7 +38,7 @@ def assumed(objects: Sequence[Found]) -> list[Assumed]:
         complete_kinds |= {"PriorityClass", "RuntimeClass", "PersistentVolumeClaim"}
     known = {found.ref: (found, "") for found in objects}
     # The order matters: an assumed claim may need an assumed StorageClass.
-    for assume in (_classes, _claims, _storage_classes):
+    for assume in (_assume_classes, _assume_claims, _assume_storage_classes):
         present = [found for found, _ in known.values()]
         for new, sentence in assume(present):
             if new.kind.name not in complete_kinds:
@@ -46,35 +46,35 @@ def assumed(objects: Sequence[Found]) -> list[Assumed]:
     return [(found, sentence) for found, sentence in known.values() if sentence]
 
 
-def _new(resource: str, metadata: Object, **fields: Any) -> Found:
+def _make_object(resource: str, metadata: Object, **fields: Any) -> Found:
     kind = BY_RESOURCE[resource]
     return Found(kind, {"apiVersion": kind.api_version, "kind": kind.name, "metadata": metadata, **fields})
 
 
-def _pod_specs(objects: Sequence[Found]) -> Iterator[tuple[Found, Object]]:
+def _list_pod_specs(objects: Sequence[Found]) -> Iterator[tuple[Found, Object]]:
     """Yield each object that has a pod spec, with that spec. Pods come first, since they record the values of their classes."""
     for found in sorted(objects, key=lambda found: found.kind.name != "Pod"):
-        if template := template_of(found.value):
+        if template := find_pod_template(found.value):
             yield found, template["spec"]
 
 
-def _classes(objects: Sequence[Found]) -> Iterator[Assumed]:
-    for _, spec in _pod_specs(objects):
+def _assume_classes(objects: Sequence[Found]) -> Iterator[Assumed]:
+    for _, spec in _list_pod_specs(objects):
         if (name := spec.get("priorityClassName")) and name not in BUILT_IN:
             value = spec.get("priority", 0)
             policy = spec.get("preemptionPolicy", "PreemptLowerPriority")
-            found = _new("priorityclasses", {"name": name}, value=value, preemptionPolicy=policy)
+            found = _make_object("priorityclasses", {"name": name}, value=value, preemptionPolicy=policy)
             yield found, f"PriorityClass {name} exists, with the value {value}"
         if name := spec.get("runtimeClassName"):
             overhead = {"overhead": {"podFixed": spec["overhead"]}} if "overhead" in spec else {}
-            found = _new("runtimeclasses", {"name": name}, handler="assumed", **overhead)
+            found = _make_object("runtimeclasses", {"name": name}, handler="assumed", **overhead)
             yield found, f"RuntimeClass {name} exists, and all nodes support it"
 
 
-def _claims(objects: Sequence[Found]) -> Iterator[Assumed]:
+def _assume_claims(objects: Sequence[Found]) -> Iterator[Assumed]:
     """Yield a claim for each one that pods name. It is ReadWriteMany if several pods use it."""
     users: Counter[tuple[str, str]] = Counter()
-    for workload, spec in _pod_specs(objects):
+    for workload, spec in _list_pod_specs(objects):
         own = {claim["metadata"].get("name") for claim in workload.value["spec"].get("volumeClaimTemplates", ())}
         pods = 2 if workload.kind.name == "DaemonSet" else workload.value["spec"].get("replicas", 1)
         for volume in spec.get("volumes", ()):
@@ -84,14 +84,14 @@ def _claims(objects: Sequence[Found]) -> Iterator[Assumed]:
     for (namespace, name), count in users.items():
         mode = "ReadWriteMany" if count > 1 else "ReadWriteOnce"
         spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}, "volumeMode": "Filesystem"}
-        found = _new("persistentvolumeclaims", {"name": name, "namespace": namespace}, spec=spec)
+        found = _make_object("persistentvolumeclaims", {"name": name, "namespace": namespace}, spec=spec)
         yield found, f"PersistentVolumeClaim {name} exists, and is {mode}"
 
 
-def _storage_classes(objects: Sequence[Found]) -> Iterator[Assumed]:
+def _assume_storage_classes(objects: Sequence[Found]) -> Iterator[Assumed]:
     claims = [found.value for found in objects if found.kind.name == "PersistentVolumeClaim"]
     claims += [claim for found in objects for claim in found.value.get("spec", {}).get("volumeClaimTemplates", ())]
-    volumes = [volume for _, spec in _pod_specs(objects) for volume in spec.get("volumes", ())]
+    volumes = [volume for _, spec in _list_pod_specs(objects) for volume in spec.get("volumes", ())]
     claims += [volume["ephemeral"].get("volumeClaimTemplate", {}) for volume in volumes if "ephemeral" in volume]
     static = {
         found.value["spec"].get("storageClassName")
@@ -105,7 +105,7 @@ def _storage_classes(objects: Sequence[Found]) -> Iterator[Assumed]:
         if name in static or "volumeName" in spec:
             continue
         if name:
-            yield _new("storageclasses", {"name": name}, **fields), f"StorageClass {name} exists, and {ZONAL}"
+            yield _make_object("storageclasses", {"name": name}, **fields), f"StorageClass {name} exists, and {ZONAL}"
         elif name is None and not has_default:
             metadata = {"name": DEFAULT_CLASS, "annotations": {IS_DEFAULT: "true"}}
-            yield _new("storageclasses", metadata, **fields), f"there is a default StorageClass, which {ZONAL}"
+            yield _make_object("storageclasses", metadata, **fields), f"there is a default StorageClass, which {ZONAL}"

@@ -1,8 +1,9 @@
 """Field paths for error messages about manifests, and "did you mean" hints for unknown fields.
 
-An unknown field is usually a typo or wrong indentation. `unknown_fields` finds such fields by walking an object along its
-schema, and `Unknown` suggests a similar name, or the same name at another depth. `path_of` and `keys_of` convert between a list
-of keys and the API server's notation, `spec.containers[0].name`, so that its errors can be traced to a line.
+An unknown field is usually a typo or wrong indentation. `find_unknown_fields` finds such fields by walking an object along its
+schema, and `Unknown` suggests a similar name, or the same name at another depth. `format_field_path` and `parse_field_path`
+convert between a list of keys and the API server's notation, `spec.containers[0].name`, so that its errors can be traced to a
+line.
 """
 
 from __future__ import annotations
@@ -12,13 +13,13 @@ from collections.abc import Iterable, Iterator
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.impl.apiserver.schema import Type
 
 LEVELS = 5
 """How many levels deeper a misplaced field is looked for: enough to get from the spec of a Deployment to a container."""
-Place = tuple[tuple[Key, ...], Type]
+Position = tuple[tuple[Key, ...], Type]
 
 
 class Unknown(NamedTuple):
@@ -32,13 +33,17 @@ class Unknown(NamedTuple):
         around = [(self.keys[:depth], type_) for depth, type_ in enumerate(self.types)][::-1]
         close = get_close_matches(name, self.types[-1].fields, cutoff=0.85)
         # Wrong indentation moves a field outwards or inwards, and seldom sideways.
-        positions = around if close else [*around, *_inside(around[0])]
+        positions = around if close else [*around, *_descend(around[0])]
         meant = next((keys for keys, type_ in positions if name in type_.fields), None)
-        hint = similar(name, close or self.types[-1].fields) if meant is None else f", did you mean {path_of((*meant, name))}?"
-        return f"{path_of(self.keys)}: unknown field{hint}"
+        hint = (
+            suggest_similar(name, close or self.types[-1].fields)
+            if meant is None
+            else f", did you mean {format_field_path((*meant, name))}?"
+        )
+        return f"{format_field_path(self.keys)}: unknown field{hint}"
 
 
-def unknown_fields(value: Any, *types: Type, keys: tuple[Key, ...] = ()) -> Iterator[Unknown]:
+def find_unknown_fields(value: Any, *types: Type, keys: tuple[Key, ...] = ()) -> Iterator[Unknown]:
     """Yield the unknown fields in a value whose type is the last of `types`. Null fields have no effect, and are ignored."""
     if types[-1].is_open or not isinstance(value, dict | list):
         return
@@ -46,17 +51,17 @@ def unknown_fields(value: Any, *types: Type, keys: tuple[Key, ...] = ()) -> Iter
     for key, child in members:
         known = types[-1].fields.get(str(key))
         if inner := known.type if known else types[-1].element:
-            yield from unknown_fields(child, *types, inner, keys=(*keys, key))
+            yield from find_unknown_fields(child, *types, inner, keys=(*keys, key))
         elif types[-1].is_struct and child is not None:
             yield Unknown((*keys, key), types)
 
 
-def path_of(keys: Iterable[Key]) -> str:
+def format_field_path(keys: Iterable[Key]) -> str:
     """Format a path as the API server does: spec.containers[0].name."""
     return "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in keys).removeprefix(".")
 
 
-def keys_of(path: str, value: Any) -> list[Key]:
+def parse_field_path(path: str, value: Any) -> list[Key]:
     """Parse a path of the API server, as far as the value has it. The value is needed since keys of maps may contain dots."""
     keys: list[Key] = []
     while isinstance(value, dict | list):
@@ -72,7 +77,7 @@ def keys_of(path: str, value: Any) -> list[Key]:
     return keys
 
 
-def _inside(position: Place) -> Iterator[Place]:
+def _descend(position: Position) -> Iterator[Position]:
     """Yield the positions below one, the nearest first."""
     level = [position]
     for _ in range(LEVELS):

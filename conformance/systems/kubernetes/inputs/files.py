@@ -25,7 +25,7 @@ KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 IS_CHART = "expected manifests, got a chart: give the output of `helm template`"
 IS_KUSTOMIZATION = "expected manifests, got a kustomization: give the output of `kustomize build`"
 EXPECTED = "Kubernetes objects"
-SHOWN = 60
+QUOTE_LENGTH_MAX = 60
 """A message quotes at most this many characters of a value."""
 BY_RESOURCE = {kind.plural: kind for kind in KINDS}
 
@@ -49,7 +49,7 @@ class Manifest(NamedTuple):
 
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
         """Return an error about this object, at the line of a field."""
-        return self.origin.invalid(f"{self}: {problem}", *keys)
+        return self.origin.make_error(f"{self}: {problem}", *keys)
 
     def __str__(self) -> str:
         return f"{self.value['kind']} {self.name}".rstrip()
@@ -59,21 +59,21 @@ def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursi
     """Yield the objects in files and folders, including those in lists. Raises InvalidInput."""
     for path in paths:
         # Some files of a folder may be empty, as templates that are switched off leave them.
-        documents = (document for file in _files(path, is_recursive) for document in read_documents(file, limits))
+        documents = (document for file in _list_files(path, is_recursive) for document in read_documents(file, limits))
         is_empty = True
         for document in documents:
             is_empty = False
-            for manifest in _manifests(document, "", ""):
+            for manifest in _unpack(document, "", ""):
                 limits.check()
                 yield _relocate(manifest, path)
         if is_empty and not (isinstance(path, Printed) and path.locate):  # A chart may have all its templates switched off.
             raise InvalidInput(str(path), None, f"expected {EXPECTED}, got an empty file")
 
 
-def shown(value: Any) -> str:
+def quote_value(value: Any) -> str:
     """Quote a value of the input for a message, shortened if necessary."""
     text = "nothing" if value is None else repr(value)
-    return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
+    return text if len(text) <= QUOTE_LENGTH_MAX else f"{text[:QUOTE_LENGTH_MAX]}..."
 
 
 def _relocate(manifest: Manifest, path: str | Printed) -> Manifest:
@@ -84,7 +84,7 @@ def _relocate(manifest: Manifest, path: str | Printed) -> Manifest:
     return manifest._replace(origin=replace(manifest.origin, file=file, first_line=line, is_rendered=True))
 
 
-def _files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:
+def _list_files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:
     if isinstance(path, Printed) or path == "-" or not os.path.isdir(path):
         return [path]
 
@@ -103,28 +103,28 @@ def _files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:
     return found
 
 
-def _manifests(document: Document, kind: str, api_version: str) -> Iterator[Manifest]:
+def _unpack(document: Document, kind: str, api_version: str) -> Iterator[Manifest]:
     """Yield the objects in a value. `kind` and `api_version` are for the items of an API server's list, which lack them."""
     value, origin = document
     if isinstance(value, list):
-        for _, member in document.members():
-            yield from _manifests(member, kind, api_version)
+        for _, member in document.iter_members():
+            yield from _unpack(member, kind, api_version)
         return
     if not isinstance(value, dict):
-        raise origin.invalid(f"expected {EXPECTED}, got {shown(value)}")
-    fields = _fields(document)
+        raise origin.make_error(f"expected {EXPECTED}, got {quote_value(value)}")
+    fields = _read_fields(document)
     own_kind = value.get("kind", kind)
     if "items" in value and (not own_kind or str(own_kind).endswith("List") or "kind" not in value):
         if isinstance(metadata := value.get("metadata"), dict) and metadata.get("continue"):
-            raise origin.invalid("metadata.continue: expected a whole list, got one page", "metadata", "continue")
+            raise origin.make_error("metadata.continue: expected a whole list, got one page", "metadata", "continue")
         if value["items"]:
-            yield from _manifests(fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version)))
+            yield from _unpack(fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version)))
     elif not own_kind and BY_RESOURCE.keys() & value.keys():
         for resource, member in fields.items():
             if member.value and (known := BY_RESOURCE.get(str(resource))):
-                yield from _manifests(member, known.name, known.api_version)
+                yield from _unpack(member, known.name, known.api_version)
             elif isinstance(member.value, list) or (isinstance(member.value, dict) and "items" in member.value):
-                yield from _manifests(member, str(resource), "")
+                yield from _unpack(member, str(resource), "")
     elif not own_kind and isinstance(value.get("manifest"), str) and "info" in value:
         yield from _read_release(document)
     else:
@@ -137,17 +137,17 @@ def _read_release(release: Document) -> Iterator[Manifest]:
     hooks = release.value.get("hooks")
     texts = [str(hook.get("manifest", "")) for hook in hooks if isinstance(hook, dict)] if isinstance(hooks, list) else []
     text = "\n---\n".join([release.value["manifest"], *texts])
-    location = Location(release.origin.file, release.origin.line_of("manifest"))
+    location = Location(release.origin.file, release.origin.find_line("manifest"))
     printed = Printed(f"the manifest in {location.file}", text.encode(errors="replace"), lambda *_: location)
     return read_manifests([printed], Limits())
 
 
-def _fields(document: Document) -> dict[Key, Document]:
+def _read_fields(document: Document) -> dict[Key, Document]:
     """Return the fields of an object. Reject two objects without `---` between them, which YAML would silently mix."""
     found: dict[Key, Document] = {}
-    for name, member in document.members():
+    for name, member in document.iter_members():
         if name in found and name in ("kind", "metadata", "spec", "items") and member.value != found[name].value:
-            raise document.origin.invalid(f"{name}: expected this field once: is --- missing between two objects?", name)
+            raise document.origin.make_error(f"{name}: expected this field once: is --- missing between two objects?", name)
         found[name] = member
     return found
 
@@ -159,4 +159,4 @@ def _require_kind(document: Document, kind: Any) -> None:
     if Path(origin.file).name in KUSTOMIZATIONS or str(value.get("apiVersion")).startswith("kustomize.config.k8s.io/"):
         raise InvalidInput(origin.file, None, IS_KUSTOMIZATION)
     if not kind or not isinstance(kind, str):
-        raise origin.invalid(f"kind: expected the kind of an object, got {shown(kind or None)}", "kind")
+        raise origin.make_error(f"kind: expected the kind of an object, got {quote_value(kind or None)}", "kind")

@@ -11,7 +11,7 @@ import json
 import re
 from itertools import pairwise
 
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, documents
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
 REMARK = re.compile(
     rb"^(?:Pulled: |Digest: |WARNING: |Warning: |level=(?:DEBUG|INFO|WARN) |\w+\.go:\d+: |[IW]\d{4} \d\d:\d\d:"
@@ -66,7 +66,7 @@ def _strip_notes(text: bytes) -> bytes:
 
 def _has_only_objects(text: bytes) -> bool:
     try:
-        values = [json.loads(document) for document in documents(text)]
+        values = [json.loads(document) for document in convert_documents(text)]
     except (NotYaml, RecursionError):
         return False
     return all(value is None or (isinstance(value, dict) and "kind" in value) for value in values)

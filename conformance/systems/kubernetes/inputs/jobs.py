@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, HOOK_DELETION, LASTING_HOOKS, Decoder, Found
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of, is_finished
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref, is_finished
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.strategy import Object
@@ -64,7 +64,7 @@ def find_selecting(objects: Iterable[Object], namespace: str, labels: Mapping[st
     return selecting
 
 
-def labels_of_pods(name: str, template: Object) -> dict[str, str]:
+def derive_job_pod_labels(name: str, template: Object) -> dict[str, str]:
     """Return the labels that the pods of a Job get, apart from its uid."""
     return dict.fromkeys(NAME_LABELS, name) | ((template.get("metadata") or {}).get("labels") or {})
 
@@ -82,11 +82,11 @@ def take_selected_hooks(decoder: Decoder, objects: Sequence[Found], namespace: s
             continue
         try:
             job = Decoder(is_strict=False).decode(
-                BY_RESOURCE["jobs"], manifest, namespace or decoder.namespace_for(manifest), number
+                BY_RESOURCE["jobs"], manifest, namespace or decoder.choose_namespace(manifest), number
             )
         except InvalidInput:  # It stays among the omitted hooks, which the output names.
             continue
-        labels = labels_of_pods(job.ref.name, job.value.get("spec", {}).get("template", {}))
+        labels = derive_job_pod_labels(job.ref.name, job.value.get("spec", {}).get("template", {}))
         if find_selecting(selecting, job.ref.namespace, labels):
             decoder.hooks.remove(manifest)
             taken.append(job)
@@ -100,9 +100,9 @@ def revive_finished_jobs(objects: Sequence[Found]) -> Iterator[Found]:
     """
     budgets = [found.value for found in objects if found.kind.name == "PodDisruptionBudget"]
     given = {found.ref: found for found in objects}
-    active = {controller_of(found.value) for found in objects if found.kind.name == "Pod" and not is_finished(found)}
+    active = {find_controller_ref(found.value) for found in objects if found.kind.name == "Pod" and not is_finished(found)}
     for pod in filter(is_finished, objects):
-        owner = controller_of(pod.value)
+        owner = find_controller_ref(pod.value)
         labels = pod.value["metadata"].get("labels", {})
         if owner is None or owner.kind != "Job" or owner in active:
             continue

@@ -32,7 +32,7 @@ def locate_in_chart(folder: Path, kind: str, source: str | None) -> Location:
     return Location(str(template), next((number for number, line in enumerate(lines, 1) if pattern.match(line)), 1))
 
 
-class Written:
+class SourceIndex:
     """An index of the objects in a kustomization's resource files."""
 
     def __init__(self, files: Iterable[Path]) -> None:

@@ -14,11 +14,11 @@ from math import ceil
 from typing import NamedTuple
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, Quantity, parse
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
@@ -54,40 +54,40 @@ class _Demand(NamedTuple):
     replicas: int | None
 
 
-def invented(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list[str]]:
+def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list[str]]:
     """Return nodes for some objects, and the assumptions about them as sentences. Raises InvalidInput."""
-    demands = [*_demands(objects)]
+    demands = [*_list_demands(objects)]
     zones = wanted.zones or min(ZONES, wanted.number or ZONES)
-    size = _roomy(demands) | _size(wanted.size)
-    needed = max(_apart(demands), _packed(demands, size) if wanted.size else 1)
+    size = _compute_ample_size(demands) | _parse_size(wanted.size)
+    needed = max(_count_exclusive_pods(demands), _pack(demands, size) if wanted.size else 1)
     count = wanted.number or zones * (ceil(needed / zones) + 1)
     if count > NODES_MAX:
         raise InvalidInput("--nodes", None, f"expected at most {NODES_MAX:,} nodes, got {count:,}")
     if zones > count:
         raise InvalidInput("--zones", None, f"expected at most as many zones as nodes, got {zones} and {count}")
-    numbers = _numbers(demands)
-    selections = [_selection(demand.pod, numbers) for demand in demands]
-    of_volumes = [*_zones_of_volumes(objects)]
+    numbers = _list_candidate_numbers(demands)
+    selections = [_find_accepted_values(demand.pod, numbers) for demand in demands]
+    of_volumes = [*_find_volume_zones(objects)]
     zone_keys = [*dict.fromkeys([ZONE, OLD_ZONE, *[key for selection in of_volumes for key in selection]])]
-    zone_names = _names([*selections, *of_volumes], zone_keys, "zone", zones)
-    pools = _pools(selections, demands)
-    names = iter(_names(selections, (HOSTNAME,), "node", count * len(pools)))
+    zone_names = _choose_names([*selections, *of_volumes], zone_keys, "zone", zones)
+    pools = _form_pools(selections, demands)
+    names = iter(_choose_names(selections, (HOSTNAME,), "node", count * len(pools)))
     in_zones = [dict.fromkeys(zone_keys, zone) for zone in zone_names]
-    nodes = [_node(next(names), in_zones[number % zones] | pool, size) for pool in pools for number in range(count)]
+    nodes = [_make_node(next(names), in_zones[number % zones] | pool, size) for pool in pools for number in range(count)]
     spare = "" if wanted.number else ", one to spare in each zone"
     capacity = wanted.size or "capacity for all pods"
-    assumptions = [f"the cluster has {counted(count, 'node')} in {counted(zones, 'zone')}{spare}, each with {capacity}"]
+    assumptions = [f"the cluster has {format_count(count, 'node')} in {format_count(zones, 'zone')}{spare}, each with {capacity}"]
     for number, pool in enumerate(pools):
         if labels := ", ".join(f"{key}={value}" for key, value in pool.items() if USUAL.get(key) != value):
             noun = "more nodes" if number > 0 else "nodes"
             assumptions.append(f"{count} {noun} have the labels {labels}")
-    topology_keys = {key for demand in demands for key in _topology_keys(demand.pod)}
+    topology_keys = {key for demand in demands for key in _list_topology_keys(demand.pod)}
     if unknown := sorted(topology_keys - nodes[0].value["metadata"]["labels"].keys()):
-        assumptions.append(f"no node has the topologyKey {listed(unknown)}: if yours do, add them to the input")
+        assumptions.append(f"no node has the topologyKey {join_with_and(unknown)}: if yours do, add them to the input")
     return nodes, assumptions
 
 
-def completed(node: Found) -> Found:
+def complete_node(node: Found) -> Found:
     """Add to a hand-written node the labels and resources that its kubelet would add."""
     if node.is_saved:
         return node
@@ -98,22 +98,22 @@ def completed(node: Found) -> Found:
     return node._replace(value=node.value | {"metadata": metadata | {"labels": labels}, "status": status | {"allocatable": size}})
 
 
-def _node(name: str, labels: Mapping[str, str], size: Mapping[str, str]) -> Found:
+def _make_node(name: str, labels: Mapping[str, str], size: Mapping[str, str]) -> Found:
     metadata = {"name": name, "labels": USUAL | {HOSTNAME: name, **labels}}
     status = {"capacity": size, "allocatable": size, "conditions": [{"type": "Ready", "status": "True"}]}
     return Found(BY_RESOURCE["nodes"], {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": {}, "status": status})
 
 
-def _demands(objects: Sequence[Found]) -> Iterator[_Demand]:
-    most = {ref: spec.get("maxReplicas", 0) for ref, spec in autoscalers(objects).items()}
+def _list_demands(objects: Sequence[Found]) -> Iterator[_Demand]:
+    most = {ref: spec.get("maxReplicas", 0) for ref, spec in find_autoscalers(objects).items()}
     for workload in objects:
-        if template := template_of(workload.value):
+        if template := find_pod_template(workload.value):
             spec = workload.value["spec"]
             replicas = max(spec.get("replicas", spec.get("parallelism", 1)), most.get(workload.ref, 0))
-            yield _Demand(_pod_of(workload, template), None if workload.kind.name == "DaemonSet" else replicas)
+            yield _Demand(_make_pod(workload, template), None if workload.kind.name == "DaemonSet" else replicas)
 
 
-def _pod_of(workload: Found, template: Object) -> PodInfo:
+def _make_pod(workload: Found, template: Object) -> PodInfo:
     """Return a pod of a workload, with the requests that the API server derives from its limits."""
     metadata = template.get("metadata", {}) | {"name": workload.ref.name, "namespace": workload.ref.namespace}
     spec = dict(template["spec"])
@@ -130,7 +130,7 @@ def _pod_of(workload: Found, template: Object) -> PodInfo:
 # ---- how many, and how large
 
 
-def _size(text: str | None) -> dict[str, str]:
+def _parse_size(text: str | None) -> dict[str, str]:
     if text is None:
         return {}
     size = {}
@@ -146,21 +146,21 @@ def _size(text: str | None) -> dict[str, str]:
     return size
 
 
-def _amounts(size: Mapping[str, str]) -> Amounts:
+def _convert_to_amounts(size: Mapping[str, str]) -> Amounts:
     return allocatable(ObjectInfo({"metadata": {"name": ""}, "status": {"allocatable": size}}))
 
 
-def _roomy(demands: Sequence[_Demand]) -> dict[str, str]:
+def _compute_ample_size(demands: Sequence[_Demand]) -> dict[str, str]:
     """Return a size at which capacity never matters: one node fits all pods, even at the peak of a disrupted rollout."""
     total: Counter[str] = Counter()
     for pod, replicas in demands:
         total.update({name: GENERATIONS * amount * (replicas or 1) for name, amount in (requests(pod) | {"pods": 1}).items()})
-    usual = _amounts(SIZE)
+    usual = _convert_to_amounts(SIZE)
     larger = {name: amount for name, amount in total.items() if amount > usual.get(name, 0)}
     return SIZE | {name: str(Quantity(amount * 10 ** (6 if name == "cpu" else 9))) for name, amount in larger.items()}
 
 
-def _apart(demands: Sequence[_Demand]) -> int:
+def _count_exclusive_pods(demands: Sequence[_Demand]) -> int:
     """Return the largest number of pods that each want their own node, because of anti-affinity or a host port."""
     most = 1
     for pod, _ in demands:
@@ -169,20 +169,20 @@ def _apart(demands: Sequence[_Demand]) -> int:
         rivals = 0
         for other in demands:
             repels = any(term.key == HOSTNAME and term.selects(other.pod) for term in terms)
-            if repels or _host_ports(pod) & _host_ports(other.pod):
+            if repels or _collect_host_ports(pod) & _collect_host_ports(other.pod):
                 rivals += other.replicas or 0
         most = max(most, rivals)
     return most
 
 
-def _host_ports(pod: PodInfo) -> set[int]:
+def _collect_host_ports(pod: PodInfo) -> set[int]:
     field = "containerPort" if pod.spec.get("hostNetwork") else "hostPort"
     return {port[field] for container in pod.spec["containers"] for port in container.get("ports", ()) if port.get(field)}
 
 
-def _packed(demands: Sequence[_Demand], size: Mapping[str, str]) -> int:
+def _pack(demands: Sequence[_Demand], size: Mapping[str, str]) -> int:
     """Return how many nodes the pods fill, by first-fit decreasing. A pod that fits on no empty node is ignored."""
-    empty = Counter(_amounts(size))
+    empty = Counter(_convert_to_amounts(size))
     needs = [(Counter(requests(pod) | {"pods": 1}), replicas) for pod, replicas in demands]
     for need, replicas in needs:
         if replicas is None:  # A DaemonSet takes its share of every node.
@@ -204,28 +204,28 @@ def _packed(demands: Sequence[_Demand], size: Mapping[str, str]) -> int:
 # ---- labels
 
 
-def _requirements(pod: PodInfo) -> list[Object]:
+def _list_requirements(pod: PodInfo) -> list[Object]:
     """Return what a pod requires of a node's labels. Of several affinity terms any is enough, so the first is taken."""
     terms = pod.spec.get("affinity", {}).get("nodeAffinity", {}).get(REQUIRED, {}).get("nodeSelectorTerms") or [{}]
     selected = [{"key": key, "operator": "In", "values": [value]} for key, value in pod.spec.get("nodeSelector", {}).items()]
     return [*terms[0].get("matchExpressions", ()), *selected]
 
 
-def _numbers(demands: Sequence[_Demand]) -> dict[str, list[str]]:
+def _list_candidate_numbers(demands: Sequence[_Demand]) -> dict[str, list[str]]:
     """Return the numbers that pods name for each label, and their neighbours. If any number satisfies a pod, one of these
     does.
     """
     numbers: dict[str, set[int]] = {}
     for demand in demands:
-        for requirement in _requirements(demand.pod):
+        for requirement in _list_requirements(demand.pod):
             named = [int(value) for value in requirement.get("values", ()) if value.isascii() and value.isdecimal()]
             numbers.setdefault(requirement["key"], set()).update(max(0, number + step) for number in named for step in (-1, 0, 1))
     return {key: [str(number) for number in sorted(candidates)] for key, candidates in numbers.items()}
 
 
-def _selection(pod: PodInfo, numbers: Mapping[str, Sequence[str]]) -> Selection:
+def _find_accepted_values(pod: PodInfo, numbers: Mapping[str, Sequence[str]]) -> Selection:
     """Return the label values that a pod accepts. Those for Gt and Lt are chosen among the `numbers`."""
-    requirements = _requirements(pod)
+    requirements = _list_requirements(pod)
     wanted = [rule for rule in requirements if rule["operator"] in ("In", "Exists")]
     accepted = {rule["key"]: rule.get("values") or [USUAL.get(rule["key"], "true")] for rule in wanted}
     for key in [rule["key"] for rule in requirements if rule["operator"] in ("Gt", "Lt")]:
@@ -247,7 +247,7 @@ def _admits(requirement: Object, number: str) -> bool:
     }.get(requirement["operator"], False)
 
 
-def _zones_of_volumes(objects: Sequence[Found]) -> Iterator[Selection]:
+def _find_volume_zones(objects: Sequence[Found]) -> Iterator[Selection]:
     """Yield the zones that volumes and storage classes name. Drivers have their own labels, such as topology.gke.io/zone."""
     for found in objects:
         expressions = [
@@ -263,13 +263,13 @@ def _zones_of_volumes(objects: Sequence[Found]) -> Iterator[Selection]:
                 yield {rule["key"]: [zone for zone in rule["values"] if zone]}
 
 
-def _names(selections: Iterable[Selection], keys: Sequence[str], prefix: str, count: int) -> list[str]:
+def _choose_names(selections: Iterable[Selection], keys: Sequence[str], prefix: str, count: int) -> list[str]:
     """Return names for zones or nodes: first those that pods select, then numbered ones."""
     selected = [name for selection in selections for key in keys for name in selection.get(key, ())]
     return [*dict.fromkeys([*selected, *[f"{prefix}-{number + 1}" for number in range(count)]])][:count]
 
 
-def _pools(selections: Sequence[Selection], demands: Sequence[_Demand]) -> list[dict[str, str]]:
+def _form_pools(selections: Sequence[Selection], demands: Sequence[_Demand]) -> list[dict[str, str]]:
     """Return the labels of each pool of nodes. Workloads share a pool unless they need different values of a label."""
     pools: list[dict[str, str]] = [{}]
     for selection, demand in sorted(zip(selections, demands, strict=True), key=lambda pair: pair[1].replicas is None):
@@ -288,7 +288,7 @@ def _pools(selections: Sequence[Selection], demands: Sequence[_Demand]) -> list[
     return pools
 
 
-def _topology_keys(pod: PodInfo) -> Iterator[str]:
+def _list_topology_keys(pod: PodInfo) -> Iterator[str]:
     affinity = affinity_of(pod)
     yield from (term.key for term in (*affinity.required, *affinity.required_anti, *[term for term, _ in affinity.preferred]))
     yield from (constraint["topologyKey"] for constraint in pod.spec.get("topologySpreadConstraints", ()))

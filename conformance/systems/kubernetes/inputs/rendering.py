@@ -27,7 +27,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.locating import Written, locate_in_chart
+from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
 
 POLL_S = 0.2
 ERROR_MAX = 400
@@ -55,9 +55,9 @@ def render_chart(chart: Chart, limits: Limits, further: Mapping[str, Any] | None
     file = str(folder / CHART)
     if not shutil.which("helm"):
         raise InvalidInput(file, None, "cannot be rendered: install helm on the PATH, or give the output of `helm template`")
-    arguments = ["helm", "template", _as_argument(chart.folder)]
+    arguments = ["helm", "template", _format_path_argument(chart.folder)]
     for values_file in chart.values:
-        arguments += ["--values", _as_argument(values_file)]
+        arguments += ["--values", _format_path_argument(values_file)]
     if further:
         arguments += ["--values", "-"]
     if namespace:
@@ -79,7 +79,7 @@ def render_kustomization(folder: str, limits: Limits) -> Printed:
     """Return the manifests of a kustomization. Raises InvalidInput and LimitReached."""
     file = str(find_kustomization(Path(folder)))
     program = ["kustomize", "build"] if shutil.which("kustomize") else ["kubectl", "kustomize"]
-    arguments = [*program, _as_argument(folder)]
+    arguments = [*program, _format_path_argument(folder)]
     command = shlex.join(arguments)
     advice = "render it yourself: pipe the output to `kubeproof manifests -`, or give a `command` in kubeproof.toml"
     parts = read_parts(Path(folder))
@@ -91,7 +91,7 @@ def render_kustomization(folder: str, limits: Limits) -> Printed:
         text = _run(arguments, limits, ISOLATED)
     except InvalidInput as error:
         raise InvalidInput(file, None, _explain_failure(error.args[2], command, advice)) from None
-    written = Written(parts.resources)
+    written = SourceIndex(parts.resources)
     return Printed(command, text, lambda kind, name, _: written.locate(kind, name) or Location(file, 1))
 
 
@@ -146,7 +146,7 @@ def _communicate(process: subprocess.Popen[bytes], given: bytes | None, limits: 
         given = None  # It may be passed only once.
 
 
-def _as_argument(path: str) -> str:
+def _format_path_argument(path: str) -> str:
     """Prefix a relative path with "./". Otherwise it could be taken for a chart in a repository, a URL or an option."""
     return path if os.path.isabs(path) or path == "." else f"./{Path(path).as_posix()}"
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.strategy import Object
 
 
-def autoscalers(objects: Iterable[Found]) -> dict[Ref, Object]:
+def find_autoscalers(objects: Iterable[Found]) -> dict[Ref, Object]:
     """Return the spec of the autoscaler of each workload that has one."""
     return {
         Ref(target.get("kind", ""), found.ref.namespace, target.get("name", "")): found.value["spec"]
@@ -24,9 +24,9 @@ def autoscalers(objects: Iterable[Found]) -> dict[Ref, Object]:
     }
 
 
-def scaled(objects: Sequence[Found], present: Mapping[Ref, int]) -> Iterator[Found]:
+def resolve_replicas(objects: Sequence[Found], present: Mapping[Ref, int]) -> Iterator[Found]:
     """Yield the objects with their effective replicas. A manifest without the field keeps what is `present` in the cluster."""
-    limits = autoscalers(objects)
+    limits = find_autoscalers(objects)
     for found in objects:
         spec = found.value.get("spec", {})
         if found.is_saved or found.origin is None or spec.get("replicas", 0) <= 0:  # An autoscaler leaves 0 replicas alone.
@@ -39,6 +39,6 @@ def scaled(objects: Sequence[Found], present: Mapping[Ref, int]) -> Iterator[Fou
         yield found._replace(value=found.value | {"spec": spec | {"replicas": replicas}})
 
 
-def replicas_of(objects: Iterable[Found]) -> dict[Ref, int]:
+def collect_replicas(objects: Iterable[Found]) -> dict[Ref, int]:
     """Return the replicas of each object that has this field."""
     return {found.ref: found.value["spec"]["replicas"] for found in objects if "replicas" in found.value.get("spec", {})}

@@ -15,7 +15,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Found
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.strategy import Object
@@ -42,11 +42,11 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> Non
     """Raise InvalidInput if the API server rejects the update. Admission reads the `classes` of storage, priority and runtime."""
     if _is_recreated(deployed, new):
         return
-    server = admission.new_server()
+    server = admission.start_server()
     for class_ in classes:
         if class_.ref != new.ref:
             admission.store(server, _allow_expansion(class_) if class_.origin is None else class_)
-    path = admission.resource_of(new.kind).path(new.ref.namespace, new.ref.name)
+    path = admission.make_resource(new.kind).path(new.ref.namespace, new.ref.name)
     live = _deploy(server, deployed, path)
     if live is None:
         return
@@ -58,15 +58,15 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> Non
     response = _try_update(server, path, value)
     if response.code < 300:
         return
-    error = admission.rejection(new, response, NOT_REPLACED)
+    error = admission.make_rejection_error(new, response, NOT_REPLACED)
     fields = [*_find_rejected(server, path, live, value, response)]
     if not fields or not _can_be_created(server, new, value):
         raise error
     if len(fields) > FIELDS_SHOWN:
-        fields[FIELDS_SHOWN:] = [counted(len(fields) - FIELDS_SHOWN, "other field")]
+        fields[FIELDS_SHOWN:] = [format_count(len(fields) - FIELDS_SHOWN, "other field")]
     replacement = REPLACEMENTS.get(new.kind.name, f"first delete the {new.kind.name}")
     where, line, problem = error.args
-    advice = f"The versions differ in {listed(fields)}: keep what is deployed, or {replacement}"
+    advice = f"The versions differ in {join_with_and(fields)}: keep what is deployed, or {replacement}"
     raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advice}")
 
 
@@ -85,7 +85,7 @@ def _try_update(server: Alone, path: str, value: Object) -> Response:
 def _can_be_created(server: Alone, new: Found, value: Object) -> bool:
     """Whether deleting the deployed object would help. The server validates an object before it finds its name taken."""
     metadata = {name: content for name, content in value["metadata"].items() if name in ("name", "namespace")}
-    fresh = admission.without_addresses(new.value) | {"metadata": metadata}
+    fresh = admission.strip_addresses(new.value) | {"metadata": metadata}
     return admission.create(server, new.kind, fresh, is_dry=True).code in (201, 409)
 
 
@@ -136,7 +136,7 @@ def _deploy(server: Alone, deployed: Found, path: str) -> Object | None:
     if deployed.is_saved and deployed.kind.name != "Service":
         admission.store(server, deployed)
     else:
-        value = admission.without_addresses(deployed.value)
+        value = admission.strip_addresses(deployed.value)
         metadata = {name: content for name, content in value["metadata"].items() if name in ("name", "namespace", "annotations")}
         admission.create(server, deployed.kind, value | {"metadata": metadata})
         if deployed.kind.name == "PersistentVolumeClaim":
@@ -150,7 +150,7 @@ def _keep_address(merged: Object, deployed: Object, new: Object) -> Object:
     """Return a Service that requests an address only if that is known to differ from the deployed one."""
     before = deployed["spec"].get("clusterIP")
     after = new["spec"].get("clusterIP")
-    value = admission.without_addresses(merged)
+    value = admission.strip_addresses(merged)
     if before and after and before != after:
         return value | {"spec": value["spec"] | {"clusterIP": after}}
     return value

@@ -19,7 +19,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json
 
 Key = tuple[str, ...]
 Files = Mapping[str, bytes]
@@ -102,7 +102,7 @@ def _unpack(data: bytes) -> Files:
 
 def _parse(text: bytes) -> dict[Any, Any]:
     with suppress(NotYaml, RecursionError):
-        value = json.loads(as_json(text))
+        value = json.loads(convert_to_json(text))
         if isinstance(value, dict):
             return value
     return {}

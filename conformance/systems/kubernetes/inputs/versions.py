@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from difflib import get_close_matches
 
-from kubeproof.conformance.run.names import similar
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, shown
+from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, quote_value
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind
 
@@ -41,16 +41,16 @@ _BY_VERSION = {(kind.api_version, kind.name): kind for kind in KINDS}
 _BY_NAME = {kind.name: kind for kind in sorted(KINDS, key=lambda kind: kind.version)}
 
 
-def group_of(manifest: Manifest) -> str:
+def get_api_group(manifest: Manifest) -> str:
     """Return the API group of an object."""
     return str(manifest.value["apiVersion"]).rpartition("/")[0]
 
 
-def kind_of(manifest: Manifest, resources: Collection[str]) -> Kind | None:
+def resolve_kind(manifest: Manifest, resources: Collection[str]) -> Kind | None:
     """Return an object's kind if it is built in and among these resources. Raises InvalidInput if it is misspelt."""
     version = manifest.value["apiVersion"]
     name = manifest.value["kind"]
-    group = group_of(manifest)
+    group = get_api_group(manifest)
     # The group of a custom resource has a dot, and does not end as those of Kubernetes do.
     is_built_in = "." not in group or group.endswith(".k8s.io")
     meant = _BY_NAME.get(name)
@@ -59,24 +59,24 @@ def kind_of(manifest: Manifest, resources: Collection[str]) -> Kind | None:
             return kind
         if (str(version), name) in SAME_MEANING:
             return meant
-        raise manifest.invalid(f"apiVersion: expected {meant.api_version}, got {shown(version or None)}", "apiVersion")
+        raise manifest.invalid(f"apiVersion: expected {meant.api_version}, got {quote_value(version or None)}", "apiVersion")
     if not meant and name not in NOT_SERVED:
         siblings = [kind.name for kind in KINDS if kind.group == group]
         if (version and "." not in group) or get_close_matches(name, siblings, cutoff=0.85):
-            hint = similar(name, siblings) or similar(name, _BY_NAME)
-            raise manifest.origin.invalid(f"kind: expected a kind of {version}, got {shown(name)}{hint}", "kind")
+            hint = suggest_similar(name, siblings) or suggest_similar(name, _BY_NAME)
+            raise manifest.origin.make_error(f"kind: expected a kind of {version}, got {quote_value(name)}{hint}", "kind")
         if not version and (close := get_close_matches(name, _BY_NAME, cutoff=0.85)):
-            raise manifest.origin.invalid(f"kind: got {shown(name)}, did you mean {close[0]}?", "kind")
+            raise manifest.origin.make_error(f"kind: got {quote_value(name)}, did you mean {close[0]}?", "kind")
     return None
 
 
 def is_custom(manifest: Manifest) -> bool:
     """Whether an object is of a kind that Kubernetes itself does not have."""
-    group = group_of(manifest)
+    group = get_api_group(manifest)
     return manifest.value["kind"] not in _BY_NAME or ("." in group and not group.endswith(".k8s.io"))
 
 
-def converted(manifest: Manifest, kind: Kind) -> Manifest:
+def convert_version(manifest: Manifest, kind: Kind) -> Manifest:
     """Convert an object from a removed API version to that of its kind. Raises InvalidInput where their meanings differ."""
     version = manifest.value["apiVersion"]
     spec = manifest.value.get("spec")

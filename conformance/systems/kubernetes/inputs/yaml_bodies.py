@@ -45,16 +45,16 @@ def is_yaml(content_type: str) -> bool:
     return content_type.partition(";")[0].strip().endswith("yaml")
 
 
-def as_json(body: bytes) -> bytes:
+def convert_to_json(body: bytes) -> bytes:
     """Convert a body to JSON. Raises NotYaml."""
-    return body if _is_json(body) else next(documents(body), "null").encode()
+    return body if _is_json(body) else next(convert_documents(body), "null").encode()
 
 
-def documents(text: bytes) -> Iterator[str]:
+def convert_documents(text: bytes) -> Iterator[str]:
     """Yield each document of a YAML file as JSON text. Raises NotYaml."""
     converter = _Converter(text)
     try:
-        yield from converter.documents()
+        yield from converter.convert_documents()
     except yaml.MarkedYAMLError as error:
         raise NotYaml(str(error.problem), error.problem_mark.line + 1 if error.problem_mark else None, is_syntax=True) from None
     except RecursionError:
@@ -83,28 +83,28 @@ class _Converter:
         self._scalars: dict[tuple[str, bool, str | None], str] = {}
         self._aliased = self.line = 0
 
-    def documents(self) -> Iterator[str]:
+    def convert_documents(self) -> Iterator[str]:
         """Yield each document as JSON text."""
         for event in self._events:
             if isinstance(event, yaml.NodeEvent):
                 self._anchors.clear()
-                yield self._value(event)
+                yield self._convert_value(event)
 
-    def _value(self, event: yaml.NodeEvent) -> str:
+    def _convert_value(self, event: yaml.NodeEvent) -> str:
         if isinstance(event, yaml.AliasEvent):
-            return self._alias(event.anchor or "")
+            return self._expand_alias(event.anchor or "")
         if isinstance(event, yaml.ScalarEvent):
             key = event.value, event.implicit[1], event.tag  # A dump of a cluster repeats few scalars very often.
-            text = self._scalars.get(key) or self._scalars.setdefault(key, json.dumps(_scalar(event), allow_nan=False))
+            text = self._scalars.get(key) or self._scalars.setdefault(key, json.dumps(_resolve_scalar(event), allow_nan=False))
         elif isinstance(event, yaml.SequenceStartEvent):
-            text = f"[{','.join(self._items(yaml.SequenceEndEvent))}]"
+            text = f"[{','.join(self._convert_items(yaml.SequenceEndEvent))}]"
         else:
-            text = f"{{{','.join(self._pairs())}}}"
+            text = f"{{{','.join(self._convert_pairs())}}}"
         if event.anchor:
             self._anchors[event.anchor] = text.replace("\n", "")
         return text
 
-    def _alias(self, anchor: str) -> str:
+    def _expand_alias(self, anchor: str) -> str:
         if anchor not in self._anchors:
             raise ValueError(f"unknown anchor '{anchor}' referenced")
         text = self._anchors[anchor]
@@ -113,35 +113,35 @@ class _Converter:
             raise ValueError("document contains excessive aliasing")
         return text
 
-    def _items(self, end: type[yaml.Event]) -> list[str]:
+    def _convert_items(self, end: type[yaml.Event]) -> list[str]:
         items = []
         while not isinstance(event := next(self._events), end):
-            items.append(self._value(event))
+            items.append(self._convert_value(event))
         return items
 
-    def _pairs(self) -> list[str]:
+    def _convert_pairs(self) -> list[str]:
         """Return the fields of a mapping: its own, and those that are merged into it with `<<`."""
         own = []
         merged = []
         while not isinstance(event := next(self._events), yaml.MappingEndEvent):
             is_merge = isinstance(event, yaml.ScalarEvent) and event.implicit[0] and event.value == "<<"
-            key = self._value(event)
+            key = self._convert_value(event)
             if key[0] in "[{":
                 raise ValueError("expected a text as key")
             breaks = "\n" * (event.start_mark.line - self.line) if event.start_mark and not is_merge else ""
             self.line += len(breaks)
-            value = self._value(next(self._events))
+            value = self._convert_value(next(self._events))
             if is_merge:
                 merged.append(value)
             else:
                 own.append((breaks + (key if key[0] == '"' else f'"{key}"'), value))
         pairs = [f"{key}:{value}" for key, value in own]
         if merged:
-            pairs += _merged(merged, {json.loads(key) for key, _ in own})
+            pairs += _merge(merged, {json.loads(key) for key, _ in own})
         return pairs
 
 
-def _merged(values: list[str], known: set[str]) -> list[str]:
+def _merge(values: list[str], known: set[str]) -> list[str]:
     """Return the fields of merged mappings, or lists of them, except the `known` ones. The first of each name wins."""
     found: dict[str, Any] = {}
     for value in map(json.loads, values):
@@ -153,7 +153,7 @@ def _merged(values: list[str], known: set[str]) -> list[str]:
     return [f"{json.dumps(key)}:{json.dumps(value)}" for key, value in found.items() if key not in known]
 
 
-def _scalar(event: yaml.ScalarEvent) -> Any:
+def _resolve_scalar(event: yaml.ScalarEvent) -> Any:
     """Return the value of a scalar. It is a string if it is quoted, is tagged as one, or looks like no other type."""
     text: str = event.value
     if event.implicit[1] or event.tag in (_STRING, "!"):

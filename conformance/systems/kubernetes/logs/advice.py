@@ -6,7 +6,7 @@ each text says whether Kubernetes allows the violation, and what to do about it.
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 _STORE = (
     "Kubernetes does not allow this, except after a restore of etcd. Check whether etcd's members differ: "
@@ -76,9 +76,9 @@ _ADVICE = {
 }
 
 
-def advice_on(property_: str) -> str:
+def get_advice(property_: str) -> str:
     """Return the advice for the id of a violated property."""
-    if rule := all_rules().get(property_):
+    if rule := load_all_rules().get(property_):
         return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} See {rule.source}"
     if property_ in _ADVICE:
         return _ADVICE[property_]

@@ -1,6 +1,6 @@
 """The entry point of `kubeproof check` for the logs of a control plane.
 
-`judge_recordings` picks a reader for each file, sorts the facts of all files by resourceVersion, feeds them to the checker in
+`check_recordings` picks a reader for each file, sorts the facts of all files by resourceVersion, feeds them to the checker in
 judge.py, and has verdicts.py build the result. A single watch stream is instead checked as it arrives, so it may be live. The
 package's docstring follows one line through these stages.
 """
@@ -13,36 +13,36 @@ from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.run.collector import without_collector
-from kubeproof.conformance.run.format import Judged, Recording
+from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.format import Recording, TraceVerdicts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.order import Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Sorted
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import SortedFacts
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
-from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
+from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
-from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources, source
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources, open_source
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import StreamReader
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.verdicts import judged, with_invariants
+from kubeproof.conformance.systems.kubernetes.logs.verdicts import add_invariant_verdicts, build_log_result
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
-IN_MEMORY = 64 << 20
+SORT_MEMORY_BYTES = 64 << 20
 """How many bytes of sightings are sorted in memory before they spill to disk. The history keeps as much of a long log."""
-STEP = 500
+FACTS_PER_BLOCK = 500
 """The history forgets old versions after each block. The size is fixed, so that results do not depend on how logs were read."""
 FEW_EVENTS = 5000
 """Up to this many events, a worker process for the rules about controllers saves no noticeable time."""
 
 
-def judge_recordings(
+def check_recordings(
     recordings: Iterable[Recording],
     limits: Limits,
     invariants: Sequence[Invariant] = (),
@@ -50,56 +50,58 @@ def judge_recordings(
     scheduler_profiles: Sequence[str] = (),
     rules: Sequence[OfCluster] | None = None,
     jobs: int = 1,
-) -> Judged:
+) -> TraceVerdicts:
     """Check files that belong to one history. Their blocks may end inside of a line.
 
     `cache_lag_s`, `scheduler_profiles` and `rules` are the Settings of the rules about controllers. Long audit logs are read by
     `jobs` processes, and then checked by two.
     """
-    settings = Settings(rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
-    checker = Judge([*map(_rule_for, invariants)], settings)
+    settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
+    checker = LogChecker([*map(_make_invariant_rule, invariants)], settings)
     components = ComponentLogs()
-    sources = [found for path, chunks in recordings if (found := source(path, chunks, components, limits))]
+    sources = [found for path, chunks in recordings if (found := open_source(path, chunks, components, limits))]
     files = Sources(sources, components)
     try:
         if [file.reader for file in sources] == [StreamReader]:
             _follow(checker, files)
         else:
-            with without_collector():
-                _take_all(checker, files, jobs, limits)
+            with pause_collector():
+                _check_sorted(checker, files, jobs, limits)
     except Malformed as error:
-        raise InvalidInput(*files.place(error.place), str(error)) from error
-    result = with_invariants(judged(checker, files, components), checker, files, [invariant.name for invariant in invariants])
+        raise InvalidInput(*files.locate(error.place), str(error)) from error
+    result = add_invariant_verdicts(
+        build_log_result(checker, files, components), checker, files, [invariant.name for invariant in invariants]
+    )
     return result._replace(files=[*(file.path for file in sources), *components.paths])
 
 
-def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
+def _make_invariant_rule(invariant: Invariant) -> Callable[[Shared], Rule]:
     """Return the factory of the rule for a user's invariant.
 
     Its import is deferred, since CEL and the API's kinds load slowly.
     """
     from kubeproof.conformance.systems.kubernetes.logs.rules.invariants import UsersInvariant
 
-    if invariant.name in {built_in.id for built_in in PROPERTIES} | {rule.id for rule in rules_for_logs()}:
-        raise invariant.invalid("expected another name: a built-in property has this one")
+    if invariant.name in {built_in.id for built_in in PROPERTIES} | {rule.id for rule in select_rules_for_logs()}:
+        raise invariant.make_error("expected another name: a built-in property has this one")
     return partial(UsersInvariant, invariant)
 
 
-def _take_all(checker: Judge, files: Sources, jobs: int, limits: Limits) -> None:
+def _check_sorted(checker: LogChecker, files: Sources, jobs: int, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
-    facts = Sorted(Ordered("at", IN_MEMORY), Ordered("ended"), checker.context.renewals)
+    facts = SortedFacts(ExternalSorter("at", SORT_MEMORY_BYTES), ExternalSorter("ended"), checker.context.renewals)
     files.read(checker.context, facts, jobs, limits)
-    checker.begin(chain.from_iterable(facts.timed))
+    checker.start(chain.from_iterable(facts.timed))
     versioned = chain.from_iterable(facts.versioned)
     is_long = jobs > 1 and files.events > FEW_EVENTS
     with checker.controllers.use_worker(limits.check) if is_long else nullcontext():
-        while block := list(islice(versioned, STEP)):
+        while block := list(islice(versioned, FACTS_PER_BLOCK)):
             limits.check()
             checker.take(block)
-        checker.end()
+        checker.finish()
 
 
-def _follow(checker: Judge, files: Sources) -> None:
+def _follow(checker: LogChecker, files: Sources) -> None:
     """Check a single watch, which may still be live, up to the first violation."""
     with closing(files.follow(checker.context)) as blocks:
         for facts in blocks:
@@ -108,4 +110,4 @@ def _follow(checker: Judge, files: Sources) -> None:
                     checker.follow(fact)
             if any(checker.findings.found.values()):
                 break
-    checker.end()
+    checker.finish()

@@ -14,14 +14,14 @@ from itertools import chain, dropwhile
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.run.format import FolderFormat, Judged, Recording, WholeFormat
+from kubeproof.conformance.run.format import FolderFormat, Recording, TraceVerdicts, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.ndjson import text_blocks, whole_lines
+from kubeproof.conformance.run.log_lines import list_unwrappings
+from kubeproof.conformance.run.ndjson import align_to_lines, read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 NAME = "kubernetes"
-PRINTED = (b'    "apiVersion": "', b'    "type": "ADDED"')
+PRETTY_PRINTED_STARTS = (b'    "apiVersion": "', b'    "type": "ADDED"')
 """How the second line of a pretty-printed object or first watch event starts."""
 BINARY = re.compile(rb"[\x01-\x06\x0e-\x1a]")
 """Control codes that text does not have. Zeros prove nothing: a loss of power or a rotation leaves them in a log."""
@@ -29,9 +29,9 @@ CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's ev
 
 
 def _recognises(line: bytes) -> bool:
-    from kubeproof.conformance.systems.kubernetes.logs.readers.sources import reader_of
+    from kubeproof.conformance.systems.kubernetes.logs.readers.sources import detect_reader
 
-    return line.startswith(PRINTED) or any(reader_of(text) for text, _ in views(line))
+    return line.startswith(PRETTY_PRINTED_STARTS) or any(detect_reader(text) for text, _ in list_unwrappings(line))
 
 
 def _is_export(start: bytes) -> bool:
@@ -42,7 +42,7 @@ def _is_export(start: bytes) -> bool:
     return is_export(start)
 
 
-def _is_ordinary(block: bytes) -> bool:
+def _is_component_log(block: bytes) -> bool:
     from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import has_entries
 
     return has_entries(block)
@@ -52,41 +52,43 @@ def _accepts(block: bytes) -> bool:
     """Whether a block has component logs or any audit event. Events in an unknown form are accepted to get a specific error."""
     from kubeproof.conformance.systems.kubernetes.logs.readers.sources import find_audit_event
 
-    return _is_ordinary(block) or find_audit_event(block) >= 0
+    return _is_component_log(block) or find_audit_event(block) >= 0
 
 
-def _judge(recordings: Iterable[Recording], limits: Limits, **options: Any) -> Judged:
-    from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+def _check(recordings: Iterable[Recording], limits: Limits, **options: Any) -> TraceVerdicts:
+    from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 
-    return judge_recordings(recordings, limits, **options)
-
-
-def _judge_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: Any) -> Judged:
-    return _judge([Recording(path, blocks)], limits, **options)
+    return check_recordings(recordings, limits, **options)
 
 
-def _judge_folder(folder: Path, limits: Limits, **options: Any) -> Judged:
-    return _judge((recording for path in _files(folder) if (recording := _opened(path, folder, limits))), limits, **options)
+def _check_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: Any) -> TraceVerdicts:
+    return _check([Recording(path, blocks)], limits, **options)
 
 
-def _opened(path: Path, folder: Path, limits: Limits) -> Recording | None:
+def _check_folder(folder: Path, limits: Limits, **options: Any) -> TraceVerdicts:
+    return _check(
+        (recording for path in _list_files(folder) if (recording := _open_log(path, folder, limits))), limits, **options
+    )
+
+
+def _open_log(path: Path, folder: Path, limits: Limits) -> Recording | None:
     """Open a file of a folder. Return None for the archives and databases that folders like those of must-gather also have."""
-    chunks = dropwhile(lambda chunk: not chunk.strip(b"\0"), text_blocks(str(path), limits))
+    chunks = dropwhile(lambda chunk: not chunk.strip(b"\0"), read_chunks(str(path), limits))
     try:
         start = next(chunks, b"")
     except InvalidInput:
         if path.parent == folder or "audit" in path.name:
             raise
         return None
-    if b"\0" in start and BINARY.search(start) and b"auditID" not in start and not _is_ordinary(start):
+    if b"\0" in start and BINARY.search(start) and b"auditID" not in start and not _is_component_log(start):
         return None
     return Recording(str(path), chain((start,), chunks))
 
 
 def _recognises_folder(folder: Path, limits: Limits) -> bool:
-    for path in _files(folder):
+    for path in _list_files(folder):
         with suppress(InvalidInput):
-            if (recording := _opened(path, folder, limits)) and _has_logs(recording, limits):
+            if (recording := _open_log(path, folder, limits)) and _has_logs(recording, limits):
                 return True
     return False
 
@@ -96,10 +98,10 @@ def _has_logs(recording: Recording, limits: Limits) -> bool:
     start = next(chunks, b"")
     if _is_export(start) or any(map(_recognises, start.split(b"\n", 10)[:10])):
         return True
-    return any(map(_is_ordinary, whole_lines(chain((start,), chunks), path, limits)))
+    return any(map(_is_component_log, align_to_lines(chain((start,), chunks), path, limits)))
 
 
-def _files(folder: Path) -> list[Path]:
+def _list_files(folder: Path) -> list[Path]:
     """Return the files of a folder and of its subfolders that are not hidden."""
     files = [path for path in folder.rglob("*") if path.is_file()]
     return sorted([path for path in files if not any(part.startswith(".") for part in path.relative_to(folder).parent.parts)])
@@ -113,17 +115,17 @@ def _is_run(line: bytes) -> bool:
 
 FORMATS = (
     WholeFormat(
-        "run", _is_run, _judge_file, '"kubeproof":"run" (the header of a Run of kubernetes)', merge=_judge, takes_invariants=True
+        "run", _is_run, _check_file, '"kubeproof":"run" (the header of a Run of kubernetes)', merge=_check, takes_invariants=True
     ),
     WholeFormat(
         NAME,
         _recognises,
-        _judge_file,
+        _check_file,
         CONTAINS,
-        merge=_judge,
+        merge=_check,
         recognises_start=_is_export,
         accepts=_accepts,
         takes_invariants=True,
     ),
-    FolderFormat(NAME, _recognises_folder, _judge_folder, CONTAINS, takes_invariants=True),
+    FolderFormat(NAME, _recognises_folder, _check_folder, CONTAINS, takes_invariants=True),
 )

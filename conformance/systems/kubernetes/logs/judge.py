@@ -1,8 +1,8 @@
 """The main loop of the log checker: replays the facts of all logs in resourceVersion order, and calls the rules.
 
 Several lines may mention the same version of an object: the write that made it, later reads, and watch events. Each such
-mention is a `Sighting`. `Judge` merges all sightings of one revision into one `Version`, appends that to the history, and calls
-the hooks of the rules (see rules/rule.py).
+mention is a `Sighting`. `LogChecker` merges all sightings of one revision into one `Version`, appends that to the history,
+and calls the hooks of the rules (see rules/rule.py).
 
 A response without a resourceVersion, such as a 404, has only its timestamps. It is checked once the replay has passed its end
 by more than the clocks may differ. check.py drives this class, and verdicts.py reads its findings.
@@ -36,14 +36,14 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import (
     Sighting,
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import DECODERS, decode_object
-from kubeproof.conformance.systems.kubernetes.logs.facts.order import Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream, Streams
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
-from kubeproof.conformance.systems.kubernetes.logs.readers.lines import ERRORS
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
 from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
@@ -54,11 +54,11 @@ _FULLNESS = {PARTIAL: 0, REDUCED: 1}
 """Ranks the forms of a sighting by how much of the object they contain. A whole object has rank 2."""
 
 
-class Judge:
+class LogChecker:
     """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
     def __init__(self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings) -> None:
-        self.context = Context(Clocks(), Streams(self._check_event), Processes(), Ordered("ended"), Audited())
+        self.context = Context(Clocks(), Streams(self._check_event), Processes(), ExternalSorter("ended"), Audited())
         self.history = History(self.context.clocks, Coverage())
         self.findings = Findings()
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
@@ -66,7 +66,7 @@ class Judge:
         self._heartbeats = Heartbeats(self.shared)
         rule_factories: list[Callable[[Shared], Rule]] = [*RULES, *more_rules]
         self._rules = [self._heartbeats, *[make_rule(self.shared) for make_rule in rule_factories], self.controllers]
-        self._methods = cache(self._find_methods)
+        self._methods = cache(self._find_hooks)
         self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
         self._clocks = self.context.clocks
         self._agenda = self.shared.agenda
@@ -80,7 +80,7 @@ class Judge:
         self._outcomes: Iterator[Outcome] = iter(())
         self._outcome: Outcome | None = None
 
-    def _find_methods(self, name: str, resource: str = "") -> Methods:
+    def _find_hooks(self, name: str, resource: str = "") -> Methods:
         return [method for rule in self._find_rules(resource) if (method := getattr(rule, name, None))]
 
     def _find_rules(self, resource: str) -> list[Rule]:
@@ -90,7 +90,7 @@ class Judge:
         for method in self._methods("streamed"):
             method(stream, type_, event)
 
-    def begin(self, outcomes: Iterable[Outcome]) -> None:
+    def start(self, outcomes: Iterable[Outcome]) -> None:
         """Prepare the replay once all logs are read. The `outcomes` must be sorted by their end times."""
         for stream in self.context.streams.opened:
             self.history.coverage.add(stream)
@@ -109,13 +109,13 @@ class Judge:
         latest = self.history.latest[event.resource].get(event.name)
         if latest is None or event.at > latest.at:
             self.take([event])
-            self._close()
+            self._close_revision()
 
     def take(self, facts: Sequence[Sighting | Listing]) -> None:
         """Check the next facts, which must be sorted by resourceVersion."""
         for fact, following in zip_longest(facts, facts[1:]):
             if fact.at != self._at:
-                self._close()
+                self._close_revision()
                 self._at = fact.at
                 # Most writes are heartbeats of nodes. One that no other line mentions takes a fast path.
                 is_alone = following is not None and following.at != fact.at
@@ -130,19 +130,19 @@ class Judge:
                 self._listings.append(fact)
         self.history.trim()
 
-    def end(self) -> None:
+    def finish(self) -> None:
         """Run the checks that remain after the last fact."""
-        self._close()
+        self._close_revision()
         self._check_timed(float("inf"))
         for method in self._methods("end"):
             method()
-        self.findings.end()
+        self.findings.finish()
 
     def _merge(self, sighting: Sighting) -> None:
         """Add a sighting to its version."""
         request = sighting.request
         at = sighting.at
-        version = self._known(sighting) if self._open else None
+        version = self._match_open_version(sighting) if self._open else None
         if version is None:
             life = Life(sighting.resource, sighting.name, sighting.uid)
             version = Version(at, life, sighting, sighting, sighting.change, sighting, at)
@@ -174,7 +174,7 @@ class Judge:
             for method in self._methods("overtaken"):
                 method(request, later)
 
-    def _merge_mark(self, sighting: Sighting, request: Request) -> None:
+    def _merge_graceful_deletion(self, sighting: Sighting, request: Request) -> None:
         """Merge the response to a graceful deletion, unless it has lost a race with another deletion.
 
         The loser returns the version that it has read, with its own deletionTimestamp. That content was never stored
@@ -186,9 +186,9 @@ class Judge:
             return
         request.at = 0
         outcome = Outcome(request.ended, request, DELETING, sighting.resource, sighting.name, sighting.uid)
-        self._agenda.after(request, partial(self._respond, outcome))
+        self._agenda.run_after(request, partial(self._check_response, outcome))
 
-    def _known(self, sighting: Sighting) -> Version | None:
+    def _match_open_version(self, sighting: Sighting) -> Version | None:
         """Compare a sighting with the earlier ones of its revision. Return the version of its object, if they have one."""
         for version in self._open:
             # Most further sightings are gets that repeat the first one byte for byte, so they neither add nor contradict.
@@ -204,7 +204,7 @@ class Judge:
             method(self._open[0], sighting)
         return None
 
-    def _close(self) -> None:
+    def _close_revision(self) -> None:
         """Complete the current revision, and check the responses whose time the replay has now passed."""
         if self._open or self._marks or self._listings:
             self._append_open()
@@ -215,7 +215,7 @@ class Judge:
     def _append_open(self) -> None:
         history = self.history
         while self._marks:
-            self._merge_mark(*self._marks.pop(0))
+            self._merge_graceful_deletion(*self._marks.pop(0))
         for version in self._open:
             fullest = version.fullest
             decode, methods = self._for_resource(version.life.resource)
@@ -225,7 +225,7 @@ class Judge:
                 known = history.append(version)
                 for method in methods:
                     method(version, known)
-            except ERRORS as error:
+            except DECODING_ERRORS as error:
                 raise Malformed(fullest.place, f"{version.what}: {error}") from error
             if version.change & DELETED:
                 history.retire(version.life)
@@ -240,13 +240,13 @@ class Judge:
         """Check the responses that ended before a time. The history has now passed the revisions at which they took effect."""
         while (outcome := self._outcome) is not None and outcome.ended < time:
             self._outcome = next(self._outcomes, None)
-            self._respond(outcome)
+            self._check_response(outcome)
         self._agenda.run_until(time)
 
-    def _respond(self, outcome: Outcome) -> None:
+    def _check_response(self, outcome: Outcome) -> None:
         if outcome.result == FOUND and not self.history.knows_any(outcome.resource):
             return  # Audit policies omit the bodies of Secrets and ConfigMaps, which are read very often.
-        window = self.history.window(outcome.request)
+        window = self.history.find_window(outcome.request)
         for method in self._methods("responded", outcome.resource):
             method(outcome, window)
 

@@ -9,17 +9,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.format import TraceVerdicts
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
-from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import beliefs_in, check_lease
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import clusters_in, name_entries
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import check_lease, collect_beliefs
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import find_clusters, name_entries
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import LOSES_EVENTS
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
     ELECTION_SAFETY,
@@ -41,10 +41,14 @@ NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its 
 
 
 def add_ordinary_logs(
-    found: Judged, checker: Judge, components: ComponentLogs, tenures: Mapping[str, Sequence[Tenure]], timeline: Timeline
-) -> Judged:
+    found: TraceVerdicts,
+    checker: LogChecker,
+    components: ComponentLogs,
+    tenures: Mapping[str, Sequence[Tenure]],
+    timeline: Timeline,
+) -> TraceVerdicts:
     """Return the verdicts on all logs, and draw the ordinary ones on the timeline."""
-    logs = components.finished(max((clock.latest for clock in checker.history.clocks.all), default=0.0) or None)
+    logs = components.finish(max((clock.latest for clock in checker.history.clocks.all), default=0.0) or None)
     outcomes = Outcomes()
     needs = dict[str, str]()
     if not logs and not found.events:
@@ -53,21 +57,21 @@ def add_ordinary_logs(
     doubt_elections(logs, outcomes)
 
     # Raft, from the logs of etcd's members.
-    clusters = clusters_in(logs)
+    clusters = find_clusters(logs)
     names = name_entries(logs, clusters)
     for cluster in clusters:
         needs |= NEEDS
         raft.check_cluster(cluster, outcomes)
         terms.draw_cluster(cluster, timeline)
         campaigns.draw_campaigns(cluster, timeline)
-    raft.check_strangers(clusters, outcomes)
+    raft.check_across_clusters(clusters, outcomes)
     check_reports(logs, names, outcomes)
     faults.draw_faults(logs, names, {entry for entry, _ in outcomes.violations}, timeline)
     for entry, violation in outcomes.violations:
-        timeline.add("violations", mark_of(entry, Weight.WRONG, violation.reason))
+        timeline.add("violations", make_mark(entry, Weight.WRONG, violation.reason))
 
     # Leader election, from the logs of the candidates for each Lease.
-    by_lease = beliefs_in(logs)
+    by_lease = collect_beliefs(logs)
     for lease, beliefs in by_lease.items():
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
@@ -91,4 +95,4 @@ def add_ordinary_logs(
         remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
     remark = "; ".join(filter(None, remarks))
     lines = sum(entry.count for log in logs for entry in log.entries) + components.skipped
-    return Judged(found.events + lines, verdicts, violations, remark=remark, not_judged=unchecked)
+    return TraceVerdicts(found.events + lines, verdicts, violations, remark=remark, not_judged=unchecked)

@@ -49,7 +49,7 @@ _NEEDED = {
 """The properties that need each policy rule. All others need a recorded watch, which no audit log replaces."""
 
 
-def missing_rules(unchecked: Iterable[str], with_bodies: Container[str]) -> dict[str, list[str]]:
+def suggest_policy_rules(unchecked: Iterable[str], with_bodies: Container[str]) -> dict[str, list[str]]:
     """Return the rules that the policy seems to lack, each with the unchecked properties that need it.
 
     `with_bodies` are the resources whose writes are logged with bodies.
@@ -65,8 +65,8 @@ def missing_rules(unchecked: Iterable[str], with_bodies: Container[str]) -> dict
     return missing
 
 
-def rules_for_controllers(unchecked: Iterable[Rule], with_bodies: Container[str]) -> dict[str, list[str]]:
-    """Do what `missing_rules` does for unchecked rules about controllers, with one policy rule for each API group."""
+def suggest_policy_for_controllers(unchecked: Iterable[Rule], with_bodies: Container[str]) -> dict[str, list[str]]:
+    """Do what `suggest_policy_rules` does for unchecked rules about controllers, with one policy rule for each API group."""
     resources: dict[str, dict[str, None]] = defaultdict(dict)
     ids: dict[str, dict[str, None]] = defaultdict(dict)
     for rule in unchecked:

@@ -12,64 +12,66 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.details.check import CheckDetails, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
-from kubeproof.conformance.run.format import Judged, Violation
+from kubeproof.conformance.run.format import TraceVerdicts, Violation
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, time_text
+from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, PROPERTIES, Finding, Property
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import leases
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline
-from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
-from kubeproof.conformance.systems.kubernetes.logs.policy import missing_rules, rules_for_controllers
+from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
+from kubeproof.conformance.systems.kubernetes.logs.policy import suggest_policy_for_controllers, suggest_policy_rules
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 
 
-def judged(checker: Judge, files: Sources, components: ComponentLogs) -> Judged:
+def build_log_result(checker: LogChecker, files: Sources, components: ComponentLogs) -> TraceVerdicts:
     """Return the verdicts on all built-in properties, with the incident timeline and the other details."""
     tenures: dict[str, list[Tenure]] = defaultdict(list)
     for tenure in checker.shared.tenures:
         tenures[tenure.lease].append(tenure)
     timeline = Timeline()
-    result = _of_history(checker, files)
+    result = _decide_properties(checker, files)
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
         result = add_ordinary_logs(result, checker, components, tenures, timeline)
     for of_lease in tenures.values():
-        leases.draw_tenures(of_lease, timeline, files.place)
+        leases.draw_tenures(of_lease, timeline, files.locate)
     if checker.findings.found[ONE_LEADER]:
         for unfenced in checker.shared.unfenced.values():
-            leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.place)
+            leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.locate)
     leaders = [
-        LeaseHolder(tenure.lease, tenure.holder or None, time_text(tenure.first.time)) for tenure in checker.shared.tenures
+        LeaseHolder(tenure.lease, tenure.holder or None, format_timestamp(tenure.first.time)) for tenure in checker.shared.tenures
     ]
 
     controllers = checker.controllers
     audited = checker.context.audited
     with_bodies = audited.with_bodies - audited.without_bodies
-    policy_rules = missing_rules(result.not_judged, with_bodies) if files.have_audit_log else {}
+    policy_rules = suggest_policy_rules(result.not_judged, with_bodies) if files.have_audit_log else {}
     # A policy that logs some writes without bodies logs all others, too. So a kind without writes has had none.
     may_omit = files.have_audit_log and not audited.without_bodies
     unchecked = [rule for rule in controllers.rules if rule.id in result.not_judged]
-    policy_rules |= rules_for_controllers([rule for rule in unchecked if may_omit or controllers.has_skipped(rule)], with_bodies)
+    policy_rules |= suggest_policy_for_controllers(
+        [rule for rule in unchecked if may_omit or controllers.has_skipped(rule)], with_bodies
+    )
 
     is_lag_assumed = any(rule.id in result.properties for rule in controllers.rules)
     hazards = [
         PropertyViolation(
             id_,
             f"{sentence}. Kubernetes allows this: a former leader is still active",
-            [Evidence(*files.place(place), "this write")],
+            [Evidence(*files.locate(place), "this write")],
         )
         for id_, sentence, place in controllers.hazards
     ]
     return result._replace(
-        violations=[violation._replace(advice=advice_on(violation.property)) for violation in result.violations],
+        violations=[violation._replace(advice=get_advice(violation.property)) for violation in result.violations],
         details=CheckDetails(
             leaders=leaders,
             incident=timeline.build_incident(),
@@ -80,14 +82,14 @@ def judged(checker: Judge, files: Sources, components: ComponentLogs) -> Judged:
     )
 
 
-def with_invariants(result: Judged, checker: Judge, files: Sources, names: Sequence[str]) -> Judged:
+def add_invariant_verdicts(result: TraceVerdicts, checker: LogChecker, files: Sources, names: Sequence[str]) -> TraceVerdicts:
     """Add the verdicts on users' invariants. One that could not be checked is `unknown`, since the user has requested it."""
     findings = checker.findings
     verdicts = {}
     violations = []
     remarks = [result.remark]
     for name in names:
-        violations += [_violation(Property(name, "", ""), finding, files) for finding in findings.found[name]]
+        violations += [_build_violation(Property(name, "", ""), finding, files) for finding in findings.found[name]]
         if findings.found[name]:
             verdicts[name] = Verdict.VIOLATED
         elif name in findings.obstacles:
@@ -106,23 +108,23 @@ def with_invariants(result: Judged, checker: Judge, files: Sources, names: Seque
     )
 
 
-def _of_history(checker: Judge, files: Sources) -> Judged:
+def _decide_properties(checker: LogChecker, files: Sources) -> TraceVerdicts:
     if not files.events:
-        return Judged(0, {}, remark="; ".join(files.remarks))
+        return TraceVerdicts(0, {}, remark="; ".join(files.remarks))
     found = checker.findings.found
     properties = [*PROPERTIES, *[Property(rule.id, rule.sentence, "") for rule in checker.controllers.rules]]
-    unchecked = {property_.id: why for property_ in properties if (why := _why_not_checked(property_, checker))}
+    unchecked = {property_.id: why for property_ in properties if (why := _explain_unchecked(property_, checker))}
     resources = {resource for resource, latest in checker.history.latest.items() if latest}
     if resources == {EVENTS} and not checker.history.coverage.is_total:
         unchecked = {property_.id: ONLY_EVENTS for property_ in properties if not found[property_.id]}
     checked = [property_ for property_ in properties if property_.id not in unchecked]
     verdicts = {property_.id: Verdict.VIOLATED if found[property_.id] else Verdict.HOLDS for property_ in checked}
-    violations = [_violation(property_, finding, files) for property_ in checked for finding in found[property_.id]]
-    remark = "; ".join([*files.remarks, *_limits_of(checker)])
-    return Judged(files.events, verdicts, violations, remark=remark, not_judged=unchecked)
+    violations = [_build_violation(property_, finding, files) for property_ in checked for finding in found[property_.id]]
+    remark = "; ".join([*files.remarks, *_describe_limits(checker)])
+    return TraceVerdicts(files.events, verdicts, violations, remark=remark, not_judged=unchecked)
 
 
-def _why_not_checked(property_: Property, checker: Judge) -> str:
+def _explain_unchecked(property_: Property, checker: LogChecker) -> str:
     """Return why a property could not be checked, or "" if it has a verdict."""
     findings = checker.findings
     if property_.needs_order and checker.history.went_back_at is not None:
@@ -136,7 +138,7 @@ def _why_not_checked(property_: Property, checker: Judge) -> str:
     return TOO_FEW_VERSIONS if checker.history.count < 2 and not findings.checked else f"it needs {property_.needs}"
 
 
-def _limits_of(checker: Judge) -> Iterator[str]:
+def _describe_limits(checker: LogChecker) -> Iterator[str]:
     """Yield a remark on each thing that has weakened the checks."""
     obstacles = [why for id_, why in checker.findings.obstacles.items() if not checker.findings.found[id_]]
     if checker.history.went_back_at is None:
@@ -147,9 +149,9 @@ def _limits_of(checker: Judge) -> Iterator[str]:
         yield f"{late:,} responses took longer than {REMEMBERED:,} changes and were not compared with the history"
 
 
-def _violation(property_: Property, finding: Finding, files: Sources) -> Violation:
+def _build_violation(property_: Property, finding: Finding, files: Sources) -> Violation:
     """Return a finding with files and lines. The line that completes the violation comes first, then those that explain it."""
-    *earlier, last = [Evidence(*files.place(place), what) for place, what in finding.evidence]
+    *earlier, last = [Evidence(*files.locate(place), what) for place, what in finding.evidence]
     reason = finding.reason if files.are_several else f"line {last.line}: {finding.reason}"
     guard = FailedGuard(*property_.guard) if property_.guard else None
     return Violation(property_.id, reason, [last, *earlier], guard)

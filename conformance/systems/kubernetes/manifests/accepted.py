@@ -15,11 +15,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import shown
+from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
@@ -46,19 +46,19 @@ class Acceptance(NamedTuple):
     def covers(self, property_: str, event: str, refs: Iterable[Ref]) -> bool:
         """Whether it accepts a violation that concerns these objects."""
         wanted = self.kind, self.namespace, self.name
-        is_meant = any(map(self._names, refs))
+        is_meant = any(map(self._matches, refs))
         return self.property == property_ and self.event in (None, event) and (is_meant or not any(wanted))
 
-    def _names(self, ref: Ref) -> bool:
+    def _matches(self, ref: Ref) -> bool:
         is_of_kind = self.kind is None or self.kind.lower() == ref.kind.lower()
         return is_of_kind and self.namespace in (None, ref.namespace) and self.name in (None, ref.name)
 
-    def invalid(self, problem: str) -> InvalidInput:
+    def make_error(self, problem: str) -> InvalidInput:
         """Return an error that points to where the acceptance is written."""
         return InvalidInput(self.file, self.line, f"{self.field}: {problem}")
 
 
-def configured(accept: Accept, file: str, line: int | None) -> Acceptance:
+def parse_configured(accept: Accept, file: str, line: int | None) -> Acceptance:
     """Parse an entry of the configuration's `accept` list. Raises InvalidInput."""
     acceptance = Acceptance(accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, "accept")
     if accept.object is None:
@@ -70,11 +70,11 @@ def configured(accept: Accept, file: str, line: int | None) -> Acceptance:
     kind = given.lower().partition(".")[0]
     # Any other kind is a custom one. With its group, it may be as similar to a built-in one as it likes.
     if kind not in kinds and accept.property != LEFT_OUT and "." not in given and get_close_matches(kind, kinds, cutoff=0.8):
-        raise acceptance.invalid(f"object: {unknown_value(given, kinds)}")
+        raise acceptance.make_error(f"object: {explain_unknown_value(given, kinds)}")
     return acceptance._replace(kind=kinds.get(kind, kind), name=None if name == "*" else name)
 
 
-def annotated(found: Found) -> Iterator[Acceptance]:
+def parse_annotated(found: Found) -> Iterator[Acceptance]:
     """Yield the acceptances in an object's annotation. Raises InvalidInput.
 
     Many charts only let their users annotate the pods, so the annotation may also be in the pod template.
@@ -82,7 +82,7 @@ def annotated(found: Found) -> Iterator[Acceptance]:
     # Controllers copy annotations to what they create.
     if found.origin is None or found.value["metadata"].get("ownerReferences"):
         return
-    for keys, value in ((), found.value), (("spec", "template"), template_of(found.value) or {}):
+    for keys, value in ((), found.value), (("spec", "template"), find_pod_template(found.value) or {}):
         yield from read_annotations(found.ref, found.origin, value.get("metadata", {}).get("annotations"), keys)
 
 
@@ -93,14 +93,14 @@ def read_annotations(ref: Ref, origin: Origin, annotations: Any, keys: Sequence[
     for name, text in annotations.items():
         if not get_close_matches(name, [ANNOTATION], cutoff=0.87):
             continue
-        line = origin.line_of(*keys, "metadata", "annotations", name)
+        line = origin.find_line(*keys, "metadata", "annotations", name)
         location = Acceptance("", "", None, *ref, origin.file, line, f"{ref}: {name}")
         if name != ANNOTATION:
-            raise location.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
-        yield from (_acceptance(location, entry.strip()) for entry in re.split(r"\n\s*", str(text).strip()))
+            raise location.make_error(f"unknown annotation, did you mean {ANNOTATION}?")
+        yield from (_parse_line(location, entry.strip()) for entry in re.split(r"\n\s*", str(text).strip()))
 
 
-def _acceptance(location: Acceptance, text: str) -> Acceptance:
+def _parse_line(location: Acceptance, text: str) -> Acceptance:
     if not (parts := LINE.fullmatch(text)):
-        raise location.invalid(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {shown(text)}")
+        raise location.make_error(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {quote_value(text)}")
     return location._replace(property=parts[1], event=parts[2], reason=parts[3])

@@ -1,8 +1,8 @@
 """The fine print of a `kubeproof manifests` report, which keeps `holds` from claiming more than was checked.
 
-- `why_impossible` explains why an event cannot happen, such as a zone loss in a cluster with one zone.
-- `assumptions` lists what the verdicts rest on, such as that new pods eventually become ready.
-- `not_modelled` lists the objects and fields that the search ignores.
+- `explain_impossible` explains why an event cannot happen, such as a zone loss in a cluster with one zone.
+- `list_assumptions` lists what the verdicts rest on, such as that new pods eventually become ready.
+- `list_not_modelled` lists the objects and fields that the search ignores.
 
 Only the statements that apply to the given input are returned.
 """
@@ -12,15 +12,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, request_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, compute_request
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory, is_built_in
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import UNKNOWABLE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.framework.scheduling import NODES_MIN
 
@@ -41,7 +41,7 @@ POD_FIELDS = {
 UNCOUNTED = ("count/replicasets.apps", "count/controllerrevisions.apps")
 
 
-def why_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
+def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
     """Return why an event cannot happen with this input, or "" if it can."""
     events = {event for stage in stages for event in stage.events}
     workloads = [workload for workload in inventory.workloads if not workload.is_load]
@@ -56,7 +56,7 @@ def why_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
     return ""
 
 
-def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[str, ...]:
+def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[str, ...]:
     """Return the assumptions on which the verdicts rest."""
     inventory = cluster.inventory
     problem = cluster.inventory.problem
@@ -83,13 +83,13 @@ def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[st
         "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
     }
     applicable = [text for text, applies in candidates.items() if applies]
-    return *applicable, *inventory.storage.assumptions, *dict.fromkeys(_of_dependencies(cluster))
+    return *applicable, *inventory.storage.assumptions, *dict.fromkeys(_list_dependency_assumptions(cluster))
 
 
-def _of_dependencies(cluster: Cluster) -> Iterator[str]:
+def _list_dependency_assumptions(cluster: Cluster) -> Iterator[str]:
     inventory = cluster.inventory
     dependencies = cluster.relations.dependencies
-    intercepting = dependencies.webhooks_of(inventory.workloads)
+    intercepting = dependencies.collect_webhooks(inventory.workloads)
     if intercepting and not inventory.is_dump:
         yield "Webhooks are registered first in the event install, and after the installation in all others."
     for webhook, definition in inventory.webhooks.definitions.items():
@@ -98,43 +98,45 @@ def _of_dependencies(cluster: Cluster) -> Iterator[str]:
         for condition in definition.get("matchConditions") or ():
             if webhook in intercepting and UNKNOWABLE.search(condition["expression"]):
                 yield f"The match condition {condition['name']} of the webhook {webhook.name} is true."
-    needed = {service for need in dependencies.needs_of(inventory.workloads) for service in need.services}
+    needed = {service for need in dependencies.collect_needs(inventory.workloads) for service in need.services}
     for service in sorted(needed - dependencies.backends.keys()):
         yield f"{service} selects no explored pod, and is always available."
 
 
-def not_modelled(inventory: Inventory) -> tuple[Note, ...]:
+def list_not_modelled(inventory: Inventory) -> tuple[Note, ...]:
     """Return notes on the parts of the input that the search ignores."""
     problem = inventory.problem
     notes = []
     custom_kinds = Counter([value["kind"] for value in problem.objects if not is_built_in(value)])
     for kind, count in custom_kinds.items():
-        notes.append(Note(None, f"{counted(count, 'object')} of the kind {kind}: their controller is not run"))
+        notes.append(Note(None, f"{format_count(count, 'object')} of the kind {kind}: their controller is not run"))
     explored = {workload.ref for workload in inventory.workloads}
     for kind, consequence in NOT_RUN.items():
-        if found := [value for value in inventory.of_kind(kind) if ref_of(value) not in explored]:
-            subject = ref_of(found[0]) if len(found) == 1 else None
-            notes.append(Note(subject, f"{subject or counted(len(found), kind)}: {consequence}"))
+        if found := [value for value in inventory.list_kind(kind) if make_ref(value) not in explored]:
+            subject = make_ref(found[0]) if len(found) == 1 else None
+            notes.append(Note(subject, f"{subject or format_count(len(found), kind)}: {consequence}"))
     if load := sum(workload.is_load for workload in inventory.workloads):
-        text = f"{counted(load, 'pod')} of other controllers: only load; they are not replaced, and their budgets stop no drain"
+        text = (
+            f"{format_count(load, 'pod')} of other controllers: only load; they are not replaced, and their budgets stop no drain"
+        )
         notes.append(Note(None, text))
     scaled = {(workload.ref.namespace, workload.ref.name) for workload in inventory.workloads if workload.limits}
-    for autoscaler in inventory.of_kind("HorizontalPodAutoscaler"):
+    for autoscaler in inventory.list_kind("HorizontalPodAutoscaler"):
         if (autoscaler["metadata"]["namespace"], autoscaler["spec"]["scaleTargetRef"]["name"]) not in scaled:
-            notes.append(Note(ref_of(autoscaler), f"{ref_of(autoscaler)}: its target is no workload of the input"))
-    for quota in inventory.of_kind("ResourceQuota"):
+            notes.append(Note(make_ref(autoscaler), f"{make_ref(autoscaler)}: its target is no workload of the input"))
+    for quota in inventory.list_kind("ResourceQuota"):
         for name in UNCOUNTED:
             if name in (quota["spec"].get("hard") or ()):
-                notes.append(Note(ref_of(quota), f"{ref_of(quota)}: {name} is not counted"))
+                notes.append(Note(make_ref(quota), f"{make_ref(quota)}: {name} is not counted"))
     for workload in inventory.workloads:
         if workload.is_load:
             continue
-        for text in dict.fromkeys(_left_out(workload, inventory.samples[workload])):
+        for text in dict.fromkeys(_list_ignored_features(workload, inventory.samples[workload])):
             notes.append(Note(workload.ref, f"{workload.ref}: {text}"))
     return tuple(notes)
 
 
-def _left_out(workload: Workload, pods: Sequence[PodInfo]) -> Iterator[str]:
+def _list_ignored_features(workload: Workload, pods: Sequence[PodInfo]) -> Iterator[str]:
     for pod in pods:
         yield from [text for name, text in POD_FIELDS.items() if pod.spec.get(name)]
         if pod.scheduler_name != "default-scheduler":
@@ -143,7 +145,9 @@ def _left_out(workload: Workload, pods: Sequence[PodInfo]) -> Iterator[str]:
             yield "its ephemeral volumes can be provisioned on every node, and use no quota"
     if workload.limits and any(_deletes_claims(version) for version in workload.versions):
         yield "its claims stay when it is scaled down"
-    if workload.ref.kind != "Pod" and any(request_of(PodInfo(existing)) != request_of(pods[0]) for existing in workload.pods):
+    if workload.ref.kind != "Pod" and any(
+        compute_request(PodInfo(existing)) != compute_request(pods[0]) for existing in workload.pods
+    ):
         yield "its pods request other resources than its template, which counts instead"
 
 

@@ -18,16 +18,16 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge, read_last_applied, read_written
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference, find_references
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation, require_update
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Missing
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 NOT_PRUNED = {
     HOOK: "",
@@ -107,7 +107,7 @@ def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], 
 def derive_change(old: AppVersion, new: AppVersion) -> Change:
     """Return what applying the new version does to the references of pods, and to the replicas of autoscaled workloads."""
     deployed = {found.ref: found for found in old.objects}
-    autoscaled = autoscalers(new.objects)
+    autoscaled = find_autoscalers(new.objects)
     written = []
     resets = []
     for found in new.objects:
@@ -135,7 +135,7 @@ def describe_change(change: Change, old: AppVersion, new: AppVersion) -> Iterato
     used = _find_users(new.objects)
     for missing in change.missing:
         if missing.reference in used:
-            yield f"{listed(map(str, used[missing.reference]))}: {missing.message}"
+            yield f"{join_with_and(map(str, used[missing.reference]))}: {missing.message}"
     deployed = {found.ref: found for found in old.objects}
     for after in new.objects:
         before = deployed.get(after.ref)
@@ -172,8 +172,8 @@ def note_server_side_apply(old: AppVersion, new: AppVersion) -> Iterator[str]:
 
 
 def _needs_other_nodes(old: Json, new: Json) -> bool:
-    before = template_of(old)
-    after = template_of(new)
+    before = find_pod_template(old)
+    after = find_pod_template(new)
     if not before or not after:
         return False
     has_more = old["spec"].get("replicas", 0) > new["spec"].get("replicas", 0)
@@ -185,7 +185,7 @@ def _decode(release: AppVersion, refs: Iterable[Ref]) -> Iterator[Found]:
     for ref in refs:
         if "sops" not in release.unread[ref].value:
             with suppress(InvalidInput):
-                yield from Decoder(WITH_IMMUTABLE_FIELDS, is_strict=False).decoded([release.unread[ref]], ref.namespace)
+                yield from Decoder(WITH_IMMUTABLE_FIELDS, is_strict=False).decode_all([release.unread[ref]], ref.namespace)
 
 
 def _get_replicas(written: Json) -> int | None:
@@ -211,7 +211,7 @@ def _find_users(objects: Iterable[Found]) -> dict[Reference, list[Ref]]:
     """Map everything that pod templates refer to onto the workloads that use it."""
     users: dict[Reference, list[Ref]] = {}
     for workload in objects:
-        if template := template_of(workload.value):
+        if template := find_pod_template(workload.value):
             for reference in dict.fromkeys(find_references(workload.ref.namespace, template["spec"])):
                 users.setdefault(reference, []).append(workload.ref)
     return users

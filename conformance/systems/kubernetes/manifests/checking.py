@@ -1,6 +1,6 @@
 """The entry point of `kubeproof manifests`: from the settings to one `Result` per application and event.
 
-`results_of` validates the settings and finds the applications in the given paths. An application is a Helm chart, a
+`check_applications` validates the settings and finds the applications in the given paths. An application is a Helm chart, a
 kustomization, or a set of plain files. Each one is paired with its deployed version (`--from`), rendered, read into a `Problem`
 (`reading`), and handed to `incidents.results`, which explores it and explains the findings. If there are several applications,
 invalid input in one does not stop the others.
@@ -20,7 +20,7 @@ import msgspec
 
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application, find_applications, find_predecessor
@@ -47,11 +47,11 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import (
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.executor import Executor
 
 
-def results_of(
+def check_applications(
     settings: Settings,
     limits: Limits,
     invariants: Sequence[Invariant] = (),
@@ -71,16 +71,16 @@ def results_of(
         raise InvalidInput("--only-new", None, "expected the deployed version to compare with: give it with --from")
     for hazard in settings.forbid:
         if hazard not in HAZARDS:
-            raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
+            raise InvalidInput("--forbid", None, explain_unknown_value(hazard, HAZARDS))
     names = [*PROPERTIES, *HAZARDS]
     for invariant in invariants:
         if invariant.name in names:
-            raise invariant.invalid("expected another name: a property has this one already")
+            raise invariant.make_error("expected another name: a property has this one already")
         names.append(invariant.name)
     try:
         versions = _find_versions(settings, limits)
     except LimitReached as limit:
-        return [_stopped(settings.subject, limit, started)]
+        return [_report_limit(settings.subject, limit, started)]
     check = partial(
         _check_application,
         settings,
@@ -100,7 +100,7 @@ def results_of(
         try:
             results += check(application.name, application, old)
         except OnlyPolicies:
-            files = listed(application.files[:NAMED_MAX]) or "them"
+            files = join_with_and(application.files[:NAMED_MAX]) or "them"
             message = f"it has budgets, autoscalers or quotas, but no workload: check {files} together with their workloads"
             results.append(Result(application.name, KIND, Verdict.UNKNOWN, message=message))
         except NoWorkload:
@@ -150,7 +150,7 @@ def _check_application(
     try:
         inputs = read_application(settings, limits, invariants, accepted, application, old)
     except LimitReached as limit:
-        return [_stopped(subject, limit, started)]
+        return [_report_limit(subject, limit, started)]
     except OnlyLeftOut as error:
         return [Result(subject, KIND, Verdict.UNKNOWN, message=error.args[2])]
     except InvalidInput as error:
@@ -166,7 +166,7 @@ def _check_application(
     problem = Problem(
         inputs.objects,
         inputs.old,
-        tuple(invariant.resolved(READABLE) for invariant in invariants),
+        tuple(invariant.resolve(READABLE) for invariant in invariants),
         single_replicas=settings.single_replicas,
         strict=settings.strict,
         scores=settings.scores,
@@ -192,11 +192,11 @@ def _check_application(
             finder=finder,
         )
     except LimitReached as limit:
-        return [_stopped(subject, limit, started)]
+        return [_report_limit(subject, limit, started)]
     except InvalidInput as error:  # The exploration knows objects by their names only.
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
-        raise origins[0].invalid(f"{where}: {problem_}") if len(origins) == 1 else error from None
+        raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
 
 
 def _create_finder(
@@ -235,7 +235,7 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
     return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")
 
 
-def _stopped(subject: str, limit: LimitReached, started: float) -> Result:
+def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:
     return Result(subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - started)
 
 
@@ -257,7 +257,7 @@ def read_application(
         nodes=Nodes(settings.nodes, settings.zones, settings.node_size),
         namespace=settings.namespace,
         accepted=accepted,
-        resources=[kind.plural for invariant in invariants for kind in invariant.resolved(READABLE).kinds],
+        resources=[kind.plural for invariant in invariants for kind in invariant.resolve(READABLE).kinds],
         is_strict=not settings.ignore_unknown_fields,
         kinds=settings.kinds,
         release=read_release(settings.release),
@@ -268,8 +268,8 @@ def read_application(
 
 def _name_some(names: Sequence[str]) -> str:
     if len(names) <= NAMED_MAX:
-        return listed(names)
-    return listed([*names[:NAMED_MAX], counted(len(names) - NAMED_MAX, "other")])
+        return join_with_and(names)
+    return join_with_and([*names[:NAMED_MAX], format_count(len(names) - NAMED_MAX, "other")])
 
 
 def _note_omitted(result: Result, text: str) -> Result:
@@ -282,8 +282,8 @@ def _note_omitted(result: Result, text: str) -> Result:
 
 def _require_known(acceptance: Acceptance, properties: Collection[str]) -> None:
     if acceptance.property not in properties:
-        raise acceptance.invalid(unknown_value(acceptance.property, properties))
+        raise acceptance.make_error(explain_unknown_value(acceptance.property, properties))
     try:
         parse_event(acceptance.event or "install")
     except InvalidInput as error:
-        raise acceptance.invalid(error.args[2]) from None
+        raise acceptance.make_error(error.args[2]) from None

@@ -1,9 +1,9 @@
 """Turns a path that the search has found into a readable counterexample, and replays stored counterexamples.
 
-The search knows states only up to symmetry, so a pod or node has no stable identity along its path. `counterexample` therefore
-takes the path again from the start, with fixed names, and at each step picks a move whose result is equivalent to the next
-state of the path. `walk` does the same for the step keys in a Run file, so that `kubeproof replay` can confirm a violation
-without a search.
+The search knows states only up to symmetry, so a pod or node has no stable identity along its path. `build_counterexample`
+therefore takes the path again from the start, with fixed names, and at each step picks a move whose result is equivalent to
+the next state of the path. `walk` does the same for the step keys in a Run file, so that `kubeproof replay` can confirm a
+violation without a search.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import parse_even
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search.narration import Narration
-from kubeproof.conformance.systems.kubernetes.manifests.search.search import RESTLESS, Finding, Path, Search
+from kubeproof.conformance.systems.kubernetes.manifests.search.search import LIVELOCK, Finding, Path, Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, State
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS, find_counterexamples
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope, World
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 
 class Diverged(Exception):
@@ -38,22 +38,22 @@ class Diverged(Exception):
         return f"step {self.index + 1} ({self.key}) is not possible"
 
 
-def counterexample(search: Search, event: str, finding: Finding, path: Path) -> Counterexample:
+def build_counterexample(search: Search, event: str, finding: Finding, path: Path) -> Counterexample:
     """Return the counterexample for a path that a search has found."""
-    run = _Run(search, event)
-    canonical = search.world.topology.canonical
+    run = _Replay(search, event)
+    canonical = search.world.topology.canonicalize
     for stage, states in enumerate(path):
         if stage:
-            run.begin_next()
+            run.start_next_stage()
         for wanted in states[1:]:
             if isinstance(wanted, Move):
                 run.take(wanted)
             else:
-                run.take(next(move for move in run.moves() if canonical(move.state) == wanted))
+                run.take(next(move for move in run.generate_moves() if canonical(move.state) == wanted))
     # For a livelock, keep going until a state repeats, so that the counterexample contains the loop.
-    while finding == RESTLESS and run.loop() is None:
-        run.take(next(run.moves()))
-    found = run.ended(finding)
+    while finding == LIVELOCK and run.find_loop() is None:
+        run.take(next(run.generate_moves()))
+    found = run.conclude(finding)
     assert found is not None
     return found
 
@@ -80,21 +80,24 @@ def walk(
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")
     scope = Scope(cluster, workloads, parse_event(event))
-    run = _Run(Search(World(scope, Effort(limits or Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
+    run = _Replay(Search(World(scope, Effort(limits or Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
     for index, key in enumerate(keys):
-        while run.can_begin_next():
-            run.begin_next()
-        move = next((candidate for candidate in run.moves(key.split(" ")[0]) if run.narration.key(candidate) == key), None)
+        while run.can_start_next_stage():
+            run.start_next_stage()
+        move = next(
+            (candidate for candidate in run.generate_moves(key.split(" ")[0]) if run.narration.compute_key(candidate) == key),
+            None,
+        )
         if move is None:
             raise Diverged(index, key)
         run.take(move)
-    finding = RESTLESS if name == RESTLESS[0] else (name, subject and Ref(*subject))
-    while (found := run.ended(finding)) is None and run.can_begin_next():
-        run.begin_next()
+    finding = LIVELOCK if name == LIVELOCK[0] else (name, subject and Ref(*subject))
+    while (found := run.conclude(finding)) is None and run.can_start_next_stage():
+        run.start_next_stage()
     return found
 
 
-class _Run:
+class _Replay:
     """Takes moves from the initial state on, and records them as steps with fixed names."""
 
     def __init__(self, search: Search, event: str) -> None:
@@ -102,13 +105,13 @@ class _Run:
         self._event = event
         self._stage = 0
         self.narration = Narration(search.world, search.first, search.first_pods)
-        self._start = self.narration.placement()
+        self._start = self.narration.describe_placement()
         self._steps: list[Step] = []
         self._states: list[State] = [search.first]
 
-    def moves(self, actor: str = "") -> Iterator[Move]:
+    def generate_moves(self, actor: str = "") -> Iterator[Move]:
         """Return the moves that are possible now, of one actor or of all."""
-        sources = self._search.moves[self._stage].sources(self.narration.state)
+        sources = self._search.moves[self._stage].list_sources(self.narration.state)
         return (move for _, source in sources for move in source if actor in ("", move.actor))
 
     def take(self, move: Move) -> None:
@@ -116,70 +119,72 @@ class _Run:
         self._steps.append(self.narration.take(self._search.stages[self._stage].name, move))
         self._states.append(move.state)
 
-    def can_begin_next(self) -> bool:
+    def can_start_next_stage(self) -> bool:
         """Whether this stage has converged, and another one follows."""
-        return self._stage + 1 < len(self._search.stages) and self._is_at_rest()
+        return self._stage + 1 < len(self._search.stages) and self._has_converged()
 
-    def begin_next(self) -> None:
+    def start_next_stage(self) -> None:
         """Start the next stage."""
         self._stage += 1
-        self.narration.state = self._states[-1] = self._search.judge.begin(self.narration.state, self._search.stages[self._stage])
+        self.narration.state = self._states[-1] = self._search.judge.start_stage(
+            self.narration.state, self._search.stages[self._stage]
+        )
 
-    def loop(self) -> int | None:
+    def find_loop(self) -> int | None:
         """Return the number of steps after which the current state first occurred, or None if it is new."""
         first = self._states.index(self._states[-1])
         return first if first < len(self._steps) else None
 
-    def ended(self, finding: Finding) -> Counterexample | None:
+    def conclude(self, finding: Finding) -> Counterexample | None:
         """Return the counterexample if the property fails in the current state, and None otherwise."""
         world = self._search.world
-        loop = self.loop() if finding == RESTLESS else None
-        if finding == RESTLESS:
-            violation = None if loop is None or self._can_rest() else self._restless(loop)
+        loop = self.find_loop() if finding == LIVELOCK else None
+        if finding == LIVELOCK:
+            violation = None if loop is None or self._can_converge() else self._describe_livelock(loop)
         else:
-            found = self._search.violations(self._stage, self.narration.state, is_at_rest=self._is_at_rest())
+            found = self._search.find_violations(self._stage, self.narration.state, is_at_rest=self._has_converged())
             violation = next(
-                (self._with_workloads(failed) for failed in found if (failed.property, failed.subject) == finding), None
+                (self._add_workloads(failed) for failed in found if (failed.property, failed.subject) == finding), None
             )
         if violation is None:
             return None
         group = [workload.ref for workload in world.group.workloads]
-        blocked = [*self.narration.blocked(self._search.reconciling)]
-        blocked += self._search.moves[self._stage].rejected(self.narration.state)
+        blocked = [*self.narration.list_blocked(self._search.reconciling)]
+        blocked += self._search.moves[self._stage].list_rejected(self.narration.state)
         return Counterexample(self._event, violation, tuple(group), self._start, tuple(self._steps), tuple(blocked), loop)
 
-    def _is_at_rest(self) -> bool:
-        return next(self.moves(), None) is None
+    def _has_converged(self) -> bool:
+        return next(self.generate_moves(), None) is None
 
-    def _can_rest(self) -> bool:
+    def _can_converge(self) -> bool:
         """Whether a breadth-first search from here reaches a state without moves."""
         states = [self.narration.state]
         visited = {*states}
         for state in states:
-            moves = self._search.moves[self._stage].necessary(state)
+            moves = self._search.moves[self._stage].list_necessary(state)
             if not moves:
                 return True
-            new = dict.fromkeys([self._search.world.topology.canonical(move.state) for move in moves])
+            new = dict.fromkeys([self._search.world.topology.canonicalize(move.state) for move in moves])
             states += [successor for successor in new if successor not in visited]
             visited.update(new)
         return False
 
-    def _restless(self, loop: int) -> Violation:
+    def _describe_livelock(self, loop: int) -> Violation:
         steps = self._steps[loop:]
         names = {write.target.name for step in steps for write in step.writes if write.target.kind == "Pod"}
         workloads = [*dict.fromkeys([pod.workload for step in steps for pod in step.placement.pods if pod.name in names])]
         subject = workloads[0] if workloads else self._search.world.group.workloads[0].ref
         return Violation(
-            RESTLESS[0], subject, tuple(workloads or [subject]), f"pods of {subject} are created and deleted for ever"
+            LIVELOCK[0], subject, tuple(workloads or [subject]), f"pods of {subject} are created and deleted for ever"
         )
 
-    def _with_workloads(self, violation: Violation) -> Violation:
+    def _add_workloads(self, violation: Violation) -> Violation:
         """Complete the violation of a Service, a budget or an invariant with the workloads whose pods it concerns."""
         world = self._search.world
         if violation.workloads:
             return violation
-        services = [ref_of(service) for service in world.group.services]
-        budgets = [ref_of(budget) for budget in world.group.budgets]
+        services = [make_ref(service) for service in world.group.services]
+        budgets = [make_ref(budget) for budget in world.group.budgets]
         concerned = {
             template.workload
             for template in world.templates.all

@@ -18,20 +18,20 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
+from kubeproof.conformance.systems.kubernetes.manifests.caveats import explain_impossible, list_assumptions, list_not_modelled
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.losses import excuse
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.manifests.search.examination import GLANCE, Examination, examine
+from kubeproof.conformance.systems.kubernetes.manifests.search.examination import FIRST_EFFORT, Examination, examine
 from kubeproof.conformance.systems.kubernetes.manifests.starts import Start, find_starts
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import add_forbidden, note_hazards
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.workers.executor import Executor, InProcess
 
 THOROUGH = 5_000_000
@@ -100,13 +100,13 @@ def explore(
     limits = limits or Limits()
     campaigns = [_Campaign(start, limits, reductions) for start in find_starts(problem, events, only)]
     done = 0
-    for units in _efforts(limits, effort):
+    for units in _generate_efforts(limits, effort):
         for campaign in campaigns:
             for remaining in campaign.advance(units, executor):
                 done += 1
                 if progress:
                     progress(done, done + remaining)
-        if not any(campaign.plan.open_tasks() for campaign in campaigns):
+        if not any(campaign.plan.list_open_tasks() for campaign in campaigns):
             break
     return _combine([campaign.conclude() for campaign in campaigns], events)
 
@@ -118,17 +118,17 @@ class _Campaign:
         self._start = start
         self._examiner = Examiner(start.problem, limits, reductions)
         cluster = self._examiner.cluster
-        self._impossible = {event: why_impossible(cluster.inventory, parse_event(event)) for event in start.events}
+        self._impossible = {event: explain_impossible(cluster.inventory, parse_event(event)) for event in start.events}
         self._possible = [event for event, reason in self._impossible.items() if not reason]
         self.plan = _Plan(cluster, self._possible, start.only, is_grouped=reductions.groups)
 
     def advance(self, units: int, executor: Executor | None) -> Iterator[int]:
         """Run each open task with `units` of effort. After each one, yield how many are known to remain."""
         tried: set[Task] = set()
-        while tasks := [task for task in self.plan.open_tasks() if task not in tried]:
+        while tasks := [task for task in self.plan.list_open_tasks() if task not in tried]:
             tried.update(tasks)
             runner = executor if executor and len(tasks) > 1 else InProcess()
-            examined = runner.over(self._examiner, [(task, units) for task in tasks], lambda: None)
+            examined = runner.map_unordered(self._examiner, [(task, units) for task in tasks], lambda: None)
             for number, (task, examination) in enumerate(examined, 1):
                 self.plan.note(task, examination)
                 yield len(tasks) - number
@@ -138,13 +138,17 @@ class _Campaign:
         cluster = self._examiner.cluster
         outcomes = []
         for event, reason in self._impossible.items():
-            outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.outcome(event)
+            outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.build_outcome(event)
             marked = [replace(example, is_at_minimum=self._start.is_at_minimum) for example in outcome.counterexamples]
             outcome = replace(outcome, counterexamples=tuple(marked))
             outcomes.append(outcome if reason else add_forbidden(cluster.inventory, outcome))
-        assumed = *assumptions(cluster, [*map(parse_event, self._possible)]), *self._start.assumptions
+        assumed = *list_assumptions(cluster, [*map(parse_event, self._possible)]), *self._start.assumptions
         return Exploration(
-            tuple(outcomes), assumed, not_modelled(cluster.inventory), self.plan.groups(), note_hazards(cluster.inventory)
+            tuple(outcomes),
+            assumed,
+            list_not_modelled(cluster.inventory),
+            self.plan.list_groups(),
+            note_hazards(cluster.inventory),
         )
 
 
@@ -180,25 +184,25 @@ def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
     )
 
 
-def _efforts(limits: Limits, effort: int | None) -> Iterator[int]:
+def _generate_efforts(limits: Limits, effort: int | None) -> Iterator[int]:
     """Yield the effort of each round. With a time limit, it grows until that limit stops the search."""
     if effort is not None:
-        yield from sorted({min(effort, GLANCE), effort})
+        yield from sorted({min(effort, FIRST_EFFORT), effort})
         return
-    yield GLANCE
+    yield FIRST_EFFORT
     yield THOROUGH
     if limits.has_time_limit:
         for power in count(1):
             yield THOROUGH * GROWTH**power
 
 
-def _shared_services(
+def _find_shared_services(
     cluster: Cluster, tasks: Mapping[tuple[Workload, ...], Task], chosen: Collection[Task]
 ) -> dict[Ref, list[Task]]:
     """Return the Services that select pods of a chosen group and of others, with the tasks of all their groups."""
     task_of = {workload: task for group, task in tasks.items() for workload in group}
     shared = {}
-    for service, workloads in cluster.relations.backends().items():
+    for service, workloads in cluster.relations.find_backends().items():
         members = sorted({task_of[workload] for workload in workloads if workload in task_of})
         if len(members) > 1 and any(task in chosen for task in members):
             shared[service] = members
@@ -230,7 +234,7 @@ class _Plan:
             if has_invariants or not workload.is_load or min(priorities[workload]) < highest
         ]
         for event in events:
-            groups = cluster.relations.groups(parse_event(event))
+            groups = cluster.relations.partition(parse_event(event))
             everything = {*involved, *[workload for group in groups for workload in group]}
             self._together[event] = Task(event, tuple(sorted([numbers[workload] for workload in everything])))
             tasks = {group: Task(event, tuple([numbers[workload] for workload in group])) for group in groups}
@@ -238,9 +242,9 @@ class _Plan:
             self._apart[event] = apart if is_grouped and not has_invariants else [self._together[event]]
             self._shared[event] = {}
             if self._apart[event] == apart and len(parse_event(event)) > 1:
-                self._shared[event] = _shared_services(cluster, tasks, {*apart})
+                self._shared[event] = _find_shared_services(cluster, tasks, {*apart})
 
-    def groups(self) -> tuple[tuple[Ref, ...], ...]:
+    def list_groups(self) -> tuple[tuple[Ref, ...], ...]:
         """Return the sets of workloads that were explored together, in any event."""
         return tuple(
             dict.fromkeys([tuple([self._workloads[number].ref for number in task.workloads]) for task in sorted(self._known)])
@@ -253,20 +257,20 @@ class _Plan:
             examination = replace(earlier, limit=examination.limit, seconds=examination.seconds)
         self._known[task] = replace(examination, seconds=examination.seconds + (earlier.seconds if earlier else 0))
 
-    def open_tasks(self) -> list[Task]:
+    def list_open_tasks(self) -> list[Task]:
         """Return the tasks that have not run yet, or for which more effort might decide a property."""
         tasks = []
         for event, apart in self._apart.items():
             together = self._together[event]
             if together in self._known and not self._known[together].unfinished:
                 continue
-            needed = [*apart, *self._for_services(event)]
+            needed = [*apart, *self._plan_service_tasks(event)]
             tasks += needed
             if any(self._known[task].crowded for task in needed if task in self._known):
                 tasks.append(together)
         return [task for task in dict.fromkeys(tasks) if self._is_open(task)]
 
-    def _for_services(self, event: str) -> list[Task]:
+    def _plan_service_tasks(self, event: str) -> list[Task]:
         """Return the tasks for each shared Service that no single group keeps available: first its groups, then their union."""
         tasks: list[Task] = []
         services: dict[tuple[int, ...], list[Ref]] = {}
@@ -286,9 +290,9 @@ class _Plan:
             return True
         return not known.limit and bool(known.unfinished)
 
-    def outcome(self, event: str) -> Outcome:
+    def build_outcome(self, event: str) -> Outcome:
         """Merge the results of an event's tasks."""
-        joint = [task for task in self._for_services(event) if task.services and task in self._known]
+        joint = [task for task in self._plan_service_tasks(event) if task.services and task in self._known]
         apart = {task: self._known[task] for task in (*self._apart[event], *joint)}
         whole = self._together[event]
         together = None if whole in apart else self._known.get(whole)
@@ -298,7 +302,7 @@ class _Plan:
         if together and not together.unfinished:  # A complete joint search supersedes those of the groups.
             apart = {whole: together}
             together = None
-        counterexamples, unknown, reasons = self._judged(apart, together)
+        counterexamples, unknown, reasons = self._collect_findings(apart, together)
         excuses = [excuse(self._inventory, event, found.violation) for found in counterexamples]
         counterexamples = [found for found, loss in zip(counterexamples, excuses, strict=True) if loss is None]
         violated = {found.violation.property for found in counterexamples}
@@ -321,7 +325,7 @@ class _Plan:
             event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses), is_blocked
         )
 
-    def _judged(
+    def _collect_findings(
         self, apart: dict[Task, Examination], together: Examination | None
     ) -> tuple[list[Counterexample], set[str], list[str]]:
         """Return the counterexamples, the properties that are undecided for some group, and the reasons for that."""
@@ -346,9 +350,11 @@ class _Plan:
                     "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"
                 )
                 reasons.setdefault(text, []).append(task)
-        return [*found.values()], unknown, [text.replace("{}", self._named(tasks)) for text, tasks in reasons.items()]
+        return [*found.values()], unknown, [text.replace("{}", self._name_workloads(tasks)) for text, tasks in reasons.items()]
 
-    def _named(self, tasks: Sequence[Task]) -> str:
+    def _name_workloads(self, tasks: Sequence[Task]) -> str:
         workloads = [self._workloads[number] for task in tasks for number in task.workloads]
         names = [str(workload.ref) for workload in workloads if not workload.is_load]
-        return listed(names if len(names) <= NAMES_MAX + 1 else [*names[:NAMES_MAX], f"{len(names) - NAMES_MAX} other workloads"])
+        return join_with_and(
+            names if len(names) <= NAMES_MAX + 1 else [*names[:NAMES_MAX], f"{len(names) - NAMES_MAX} other workloads"]
+        )

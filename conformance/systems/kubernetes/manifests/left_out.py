@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, Stan
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, named
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
 
 NAMED_MAX = 3
 
@@ -54,14 +54,14 @@ def explain(left_out: Sequence[LeftOut]) -> str:
     owners = [by_ref[ref] for ref in dict.fromkeys(owner.ref for owner in left_out)]
     texts = [describe(owner) for owner in owners[:NAMED_MAX]]
     if len(owners) > NAMED_MAX:
-        texts.append(counted(len(owners) - NAMED_MAX, "other"))
+        texts.append(format_count(len(owners) - NAMED_MAX, "other"))
     names: dict[str, list[str]] = {}
     for omitted in owners:
         names.setdefault(omitted.ref.kind.lower(), []).append(omitted.ref.name)
     objects = [f"{kind}/{own[0] if len(own) == 1 and own[0] else '*'}" for kind, own in names.items()]
     entries = ", ".join(f'{{ property = "{LEFT_OUT}", object = "{pattern}", reason = "REASON" }}' for pattern in objects)
     return (
-        f"not explored: {listed(texts)}. To accept that, annotate {'it' if len(owners) == 1 else 'each'} with "
+        f"not explored: {join_with_and(texts)}. To accept that, annotate {'it' if len(owners) == 1 else 'each'} with "
         f'`{ANNOTATION}: "{LEFT_OUT}: REASON"`, or add to kubeproof.toml `accept = [{entries}]`'
     )
 
@@ -70,7 +70,7 @@ def describe(left_out: LeftOut) -> str:
     """Describe an omitted owner: its name, where it is defined, and why it is omitted."""
     ref = left_out.ref
     location = f"{left_out.origin}: " if left_out.origin else ""
-    return f"{named(ref.kind, ref.name, ref.namespace)} ({location}{left_out.reason})"
+    return f"{format_object_name(ref.kind, ref.name, ref.namespace)} ({location}{left_out.reason})"
 
 
 def _depends_on(event: str, left_out: LeftOut) -> bool:

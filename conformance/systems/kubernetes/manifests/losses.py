@@ -15,16 +15,16 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.scheduler.framework import ObjectInfo
 from kubeproof.impl.scheduler.plugins.volume_matching import node_terms
 
@@ -53,7 +53,7 @@ def find_floors(world: World, state: State, stage: Stage, budgets: Mapping[int, 
     if not failures:
         return
     for number, required in budgets.items():
-        pods = [(world.templates.of(pod), slot) for pod, slot in world.hosts.ready_pods(state)]
+        pods = [(world.templates.get(pod), slot) for pod, slot in world.hosts.list_ready_pods(state)]
         pods = [(template, slot) for template, slot in pods if number in template.budgets]
         floor = count_survivors(world.scope, stage, len(pods))
         if all(world.group.workloads[template.workload].ref.kind == "DaemonSet" for template, _ in pods):
@@ -67,17 +67,17 @@ def find_floors(world: World, state: State, stage: Stage, budgets: Mapping[int, 
 def find_tied_claims(scope: Scope, workload: Workload) -> set[int]:
     """Return the claims of a workload that no other node can use once their node or zone has failed."""
     failures = find_failures(scope.stages)
-    if not failures or workload.ref.kind not in REPLICATED or not workload.replicas(scope.stages):
+    if not failures or workload.ref.kind not in REPLICATED or not workload.count_replicas(scope.stages):
         return set()
-    return {number for number in claims_of(scope.inventory, workload) if _is_tied(scope, number, failures)}
+    return {number for number in list_claims(scope.inventory, workload) if _is_tied(scope, number, failures)}
 
 
 def find_lost_claims(world: World, state: State, tied: set[int]) -> set[int]:
     """Return the `tied` claims that are held by a pod on a dead node. Such a pod never terminates."""
     if not tied:
         return set()
-    dead = [pod for pod, slot in world.hosts.pods(state) if world.hosts.phase(state, slot) >= DEAD]
-    return tied.intersection([claim for pod in dead for claim in world.templates.of(pod).claims])
+    dead = [pod for pod, slot in world.hosts.list_pods(state) if world.hosts.get_phase(state, slot) >= DEAD]
+    return tied.intersection([claim for pod in dead for claim in world.templates.get(pod).claims])
 
 
 def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
@@ -85,7 +85,7 @@ def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
     domain = "zone" if "zone" in find_failures(scope.stages) else "node"
     for number in sorted({number for promise in promises for number, _ in promise.floors}):
         reason = f"allows fewer disruptions than the loss of one {domain} causes, wherever its pods are"
-        yield Loss("budget_kept", ref_of(scope.group.budgets[number]), reason)
+        yield Loss("budget_kept", make_ref(scope.group.budgets[number]), reason)
     for workload in scope.group.workloads:
         if not workload.is_load and find_tied_claims(scope, workload):
             reason = "loses a pod together with its volume if their node or zone fails: no other pod can take over the volume"
@@ -109,11 +109,11 @@ def _excuse_restart(inventory: Inventory, violation: Violation) -> Loss | None:
     The operator restarts that pod to update it. Its budget is there to stop evictions, and states no goal of the user.
     """
     subject = violation.subject
-    controlled = [ref_of(budget) for budget in inventory.of_kind("PodDisruptionBudget") if controller_of(budget)]
+    controlled = [make_ref(budget) for budget in inventory.list_kind("PodDisruptionBudget") if find_controller_ref(budget)]
     if subject is None or subject not in controlled:
         return None
     workloads = [workload for workload in inventory.workloads if workload.ref in violation.workloads]
-    if [(workload.ref.kind, workload.replicas(())) for workload in workloads] != [("StatefulSet", 1)]:
+    if [(workload.ref.kind, workload.count_replicas(())) for workload in workloads] != [("StatefulSet", 1)]:
         return None
     return Loss("budget_kept", subject, "only stops evictions: its operator restarts the single pod to update it")
 
@@ -126,11 +126,13 @@ def _excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
     subject = violation.subject
     if subject is None:
         return None
-    is_headless = any(ref_of(service) == subject and service["spec"].get("clusterIP") == "None" for service in inventory.services)
+    is_headless = any(
+        make_ref(service) == subject and service["spec"].get("clusterIP") == "None" for service in inventory.services
+    )
     workloads = [workload for workload in inventory.workloads if workload.ref in violation.workloads]
     if not is_headless or len(workloads) < 2 or subject in inventory.reroutings:
         return None
-    if any(workload.ref.kind not in REPLICATED or workload.replicas(()) > 1 for workload in workloads):
+    if any(workload.ref.kind not in REPLICATED or workload.count_replicas(()) > 1 for workload in workloads):
         return None
     return Loss("available", subject, "is headless and only joins workloads of one pod each, which can all be down at once")
 

@@ -1,9 +1,9 @@
 """The properties that `kubeproof manifests` checks (`PROPERTIES`), and their evaluation on the states of a search.
 
 Safety properties must hold in every state: Services keep a ready pod, and disruption budgets stay met. They apply only to what
-was healthy when the stage started, which `Judge.begin` records in the state as a `Promise`. The other properties are checked
-once the cluster has converged, that is, when no step is possible: the rollout is complete, no drain is blocked, and no pod is
-stuck. Users' CEL invariants can be of either sort.
+was healthy when the stage started, which `PropertyChecker.begin` records in the state as a `Promise`. The other properties
+are checked once the cluster has converged, that is, when no step is possible: the rollout is complete, no drain is blocked,
+and no pod is stuck. Users' CEL invariants can be of either sort.
 
 The safety check runs for every state, so it is memoized, and packs the ready pods of all Services and budgets into one integer.
 """
@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import REPORT_POD
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, get_pod_template
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.losses import (
     find_failures,
@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.losses import (
     find_tied_claims,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
-from kubeproof.conformance.systems.kubernetes.manifests.search.observation import objects_of
+from kubeproof.conformance.systems.kubernetes.manifests.search.observation import build_objects
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -39,14 +39,14 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Promise,
     State,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import agenda_of
-from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import FOLLOWS, explain_unready
+from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import build_agenda
+from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import NOT_LEADER, explain_unready
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
-from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, source_of
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, get_template_digest
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
@@ -61,7 +61,7 @@ PROPERTIES = {
     "spread_kept": "Once converged, each DoNotSchedule constraint is within its maxSkew, over live, uncordoned nodes.",
     "comes_to_rest": "From every state, the cluster can converge.",
 }
-AT_REST = ("rollout_ends", "pods_placed", "pods_ready", "spread_kept")
+OF_CONVERGED_STATES = ("rollout_ends", "pods_placed", "pods_ready", "spread_kept")
 """The properties that a permanently cordoned node can break, even for a workload that does not block its drain."""
 SINGLE_REPLICA = "single_replica"
 """Replaces `available` for a Service with a single pod, whose outage is only a note."""
@@ -69,7 +69,7 @@ BITS = 20
 """The ready pods of all Services and budgets are counted in one number, with so many bits for each."""
 
 
-def applicable(scope: Scope) -> list[str]:
+def list_applicable(scope: Scope) -> list[str]:
     """Return the properties that an event may be able to break in a group."""
     group = scope.group
     stages = scope.stages
@@ -77,7 +77,7 @@ def applicable(scope: Scope) -> list[str]:
     applies = {
         "available": len(stages) > 1 and bool(group.services),
         "budget_kept": len(stages) > 1 and bool(group.budgets),
-        "rollout_ends": any(_ends_a_rollout(scope, workload, stage) for workload in group.workloads for stage in stages),
+        "rollout_ends": any(_must_finish_rollout(scope, workload, stage) for workload in group.workloads for stage in stages),
         "drain_ends": any(event in ("drain", "upgrade") for stage in stages for event in stage.events),
         "pods_ready": group.has_needs or any(REPORT_POD in operations for operations in group.webhooks.values()),
         "spread_kept": any(constraints_of(pod, "DoNotSchedule") for pod in pods),
@@ -88,7 +88,7 @@ def applicable(scope: Scope) -> list[str]:
     ]
 
 
-def _ends_a_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
+def _must_finish_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
     """Whether `rollout_ends` applies to a workload in a stage.
 
     The installation counts as a rollout for a workload that depends on others, since it can stall without any pending pod.
@@ -100,31 +100,31 @@ def _ends_a_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
     return bool(stage.versions) and not stage.versions[-1].is_bad
 
 
-class Judge:
+class PropertyChecker:
     """Finds the violations in the states of one search."""
 
     def __init__(self, world: World, reconciling: Reconciling) -> None:
         self._world = world
         self._reconciling = reconciling
         self._group = world.group
-        self._ready = Memo(self._ready_on)
-        self._broken = Memo(self._broken_promises)
+        self._ready = Memo(self._count_ready_on)
+        self._broken = Memo(self._find_unavailable)
         self._invariants = world.inventory.problem.invariants
         self._is_strict = world.inventory.problem.strict
         self._tied = [find_tied_claims(world.scope, workload) for workload in world.group.workloads]
         self._always = [invariant for invariant in self._invariants if not invariant.is_eventual]
 
-    def begin(self, state: State, stage: Stage) -> State:
+    def start_stage(self, state: State, stage: Stage) -> State:
         """Return the first state of a stage, given a converged state of the previous one. It records what must stay healthy."""
         world = self._world
         group = self._group
         pods = [
-            (world.templates.of(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.phase(state, slot) < DEAD)
-            for pod, slot in world.hosts.pods(state)
+            (world.templates.get(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.get_phase(state, slot) < DEAD)
+            for pod, slot in world.hosts.list_pods(state)
             if pod & PHASE < TERMINATING
         ]
         healthy = Counter([number for template, is_ready in pods if is_ready for number in template.budgets])
-        statuses = enumerate(world.budgets.statuses(state))
+        statuses = enumerate(world.budgets.compute_statuses(state))
         budgets = {number: status.desired for number, status in statuses if healthy[number] >= max(1, status.desired)}
         covered = Counter([number for template, _ in pods for number in template.budgets])
         # A budget protects the only pod from evictions. No placement protects it from a failure.
@@ -142,8 +142,8 @@ class Judge:
                     budgets.get(budget) and covered[budget] == 1 for budget in backends[0][0].budgets
                 )
                 # An outage that the change itself causes is a violation even with a single replica.
-                is_protected |= bool(stage.versions) and ref_of(group.services[number]) in world.inventory.reroutings
-                has_several = len(backends) > 1 or ref_of(group.services[number]) in group.shared
+                is_protected |= bool(stage.versions) and make_ref(group.services[number]) in world.inventory.reroutings
+                has_several = len(backends) > 1 or make_ref(group.services[number]) in group.shared
                 if has_several or is_protected or world.inventory.problem.single_replicas:
                     promised.append(number)
                 else:
@@ -154,12 +154,12 @@ class Judge:
         floors = find_floors(world, state, stage, budgets)
         promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried, tuple(floors))
         is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
-        return state._replace(agenda=agenda_of(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
+        return state._replace(agenda=build_agenda(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
 
     def _carry_budgets(self, state: State, ready: Sequence[Template], met: Collection[int]) -> tuple[tuple[int, int], ...]:
         """Return the budgets that were met before the change replaced their selectors, and that the new ones do not meet."""
         healthy = Counter([number for template in ready for number in template.former_budgets if number not in met])
-        statuses = self._world.former_budgets.statuses(state) if healthy else ()
+        statuses = self._world.former_budgets.compute_statuses(state) if healthy else ()
         return tuple(
             [(number, status.desired) for number, status in enumerate(statuses) if healthy[number] >= max(1, status.desired)]
         )
@@ -172,57 +172,61 @@ class Judge:
         if not self._world.inventory.former_selectors:
             return
         successor = group.workloads[template.workload].updated
-        labels = (template_of(successor)["metadata"].get("labels") or {}) if successor else {}
+        labels = (get_pod_template(successor)["metadata"].get("labels") or {}) if successor else {}
         for number in {*template.budgets, *template.former_budgets}:
             if number in template.budgets or selector_of(group.budgets[number]["spec"].get("selector")).matches(labels):
                 yield len(group.services) + len(group.budgets) + number
 
-    def always(self, state: State) -> Sequence[Violation]:
+    def check_always(self, state: State) -> Sequence[Violation]:
         """Return the violations of the properties that must hold in every state."""
         broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
-        return [*broken, *self._of_invariants(state, self._always)] if self._always else broken
+        return [*broken, *self._check_invariants(state, self._always)] if self._always else broken
 
-    def at_rest(self, state: State, stage: Stage) -> Iterator[Violation]:
+    def check_converged(self, state: State, stage: Stage) -> Iterator[Violation]:
         """Yield the violations in a converged state."""
-        pods = self._world.hosts.pods(state)
+        pods = self._world.hosts.list_pods(state)
         self._world.effort.spend(len(pods))
-        for number, own in enumerate(self._reconciling.by_workload(pods)):
+        for number, own in enumerate(self._reconciling.group_by_workload(pods)):
             if self._group.workloads[number].is_load:
                 continue
-            rejections = [self._reconciling.rejection(state, sync) for sync in self._reconciling.of_workload(state, number, own)]
+            rejections = [
+                self._reconciling.find_rejection(state, sync) for sync in self._reconciling.list_reconciles(state, number, own)
+            ]
             rejection = next(filter(None, rejections), "")
             ref = self._group.workloads[number].ref
-            ends_rollout = _ends_a_rollout(self._world.scope, self._group.workloads[number], stage)
+            ends_rollout = _must_finish_rollout(self._world.scope, self._group.workloads[number], stage)
             problems = {
-                "rollout_ends": self._unfinished(state, number, own, rejection) if ends_rollout else "",
+                "rollout_ends": self._explain_unfinished_rollout(state, number, own, rejection) if ends_rollout else "",
                 "drain_ends": f"the drain waits for ever for a pod of {ref}" if any(pod & AWAITED for pod, _ in own) else "",
-                "pods_placed": f"a pod of {ref} is rejected: {rejection}" if rejection else self._unplaced(state, number, own),
-                "pods_ready": self._unready(state, ref, own),
-                "spread_kept": self._skewed(state, ref, own, pods),
+                "pods_placed": f"a pod of {ref} is rejected: {rejection}"
+                if rejection
+                else self._explain_unplaced(state, number, own),
+                "pods_ready": self._explain_never_ready(state, ref, own),
+                "spread_kept": self._explain_skew(state, ref, own, pods),
             }
             yield from [Violation(name, ref, (ref,), message) for name, message in problems.items() if message]
-        yield from self._of_invariants(
+        yield from self._check_invariants(
             state, [invariant for invariant in self._invariants if invariant.is_eventual or not stage.events]
         )
 
-    def _ready_on(self, number: int) -> int:
+    def _count_ready_on(self, number: int) -> int:
         """Return the packed counters of the ready pods of one `Host`. Their sum over all nodes has the totals."""
         phase, pods, _ = self._world.hosts.all[number]
-        ready = [self._world.templates.of(pod) for pod in pods if phase < DEAD and pod & PHASE in (READY, AVAILABLE)]
+        ready = [self._world.templates.get(pod) for pod in pods if phase < DEAD and pod & PHASE in (READY, AVAILABLE)]
         return sum(1 << BITS * counter for template in ready for counter in self._find_counters(template))
 
-    def _broken_promises(self, key: tuple[Promise, int]) -> list[Violation]:
+    def _find_unavailable(self, key: tuple[Promise, int]) -> list[Violation]:
         """Return the violations of Services and budgets, given what must stay healthy and the packed counters."""
         promise, counts = key
         group = self._group
         broken = []
 
-        def ready(number: int) -> int:
+        def count_ready(number: int) -> int:
             return (counts >> (BITS * number)) & ((1 << BITS) - 1)
 
         for name, numbers in (("available", promise.services), (SINGLE_REPLICA, promise.single_services)):
-            for number in [service for service in numbers if not ready(service)]:
-                ref = ref_of(group.services[number])
+            for number in [service for service in numbers if not count_ready(service)]:
+                ref = make_ref(group.services[number])
                 selector = group.services[number]["spec"]["selector"]
                 is_new = self._world.inventory.old_selectors.get(ref, selector) != selector
                 labels = ",".join([f"{key}={value}" for key, value in selector.items()])
@@ -230,27 +234,27 @@ class Judge:
                 if is_new:
                     message += f" for its new selector {labels}"
                 if (rerouting := self._world.inventory.reroutings.get(ref)) and rerouting.ports:
-                    message += f" with a port named {listed([port['targetPort'] for port in rerouting.ports])}"
+                    message += f" with a port named {join_with_and([port['targetPort'] for port in rerouting.ports])}"
                 broken.append(Violation(name, ref, (), message))
         first = len(group.services)
         floors = {} if self._is_strict else dict(promise.floors)
         for offset, budgets in ((first, promise.budgets), (first + len(group.budgets), promise.carried_budgets)):
             for number, required in budgets:
-                if (healthy := ready(offset + number)) < floors.get(number, required):
-                    ref = ref_of(group.budgets[number])
-                    message = f"{ref} requires {counted(required, 'ready pod')} and has {healthy}"
+                if (healthy := count_ready(offset + number)) < floors.get(number, required):
+                    ref = make_ref(group.budgets[number])
+                    message = f"{ref} requires {format_count(required, 'ready pod')} and has {healthy}"
                     if offset > first:
                         message += " for its new selector"
                     broken.append(Violation("budget_kept", ref, (), message))
         return broken
 
-    def _of_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
+    def _check_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
         for invariant in invariants:
             self._world.effort.spend(30)
-            if not invariant.holds(lambda kind: objects_of(self._world, self._reconciling, state, kind.plural)):
+            if not invariant.holds(lambda kind: build_objects(self._world, self._reconciling, state, kind.plural)):
                 yield Violation(invariant.name, None, (), f"the invariant {invariant.name} is false")
 
-    def _unfinished(self, state: State, number: int, pods: Pods, rejection: str) -> str:
+    def _explain_unfinished_rollout(self, state: State, number: int, pods: Pods, rejection: str) -> str:
         """Return how the rollout of a workload has stalled, or "" if it has not."""
         world = self._world
         ref = self._group.workloads[number].ref
@@ -258,45 +262,45 @@ class Judge:
             return ""
         spec = world.controllers.objects[state.workloads[number][0]]["spec"]
         strategy = spec.get("updateStrategy", {})
-        source = source_of(spec["template"])
+        source = get_template_digest(spec["template"])
         if spec.get("paused") or strategy.get("type") == "OnDelete":
             return ""
-        living = [pod for pod, slot in pods if world.hosts.phase(state, slot) < DEAD]
+        living = [pod for pod, slot in pods if world.hosts.get_phase(state, slot) < DEAD]
         # A follower that is unready only because another pod is leader counts as done.
         done = [
             pod
             for pod, slot in pods
-            if pod & PHASE == AVAILABLE or explain_unready(world, state, slot, pod) == FOLLOWS
-            if world.hosts.phase(state, slot) < DEAD
+            if pod & PHASE == AVAILABLE or explain_unready(world, state, slot, pod) == NOT_LEADER
+            if world.hosts.get_phase(state, slot) < DEAD
         ]
-        new = sum(world.templates.of(pod).source == source for pod in done)
+        new = sum(world.templates.get(pod).source == source for pod in done)
         # A DaemonSet wants one pod on each node, where a surge may have put two.
-        nodes = {slot for _, slot in pods if world.hosts.phase(state, slot) < DEAD}
+        nodes = {slot for _, slot in pods if world.hosts.get_phase(state, slot) < DEAD}
         lacks_pod = bool(rejection) and len(nodes) == len(living)
         replicas = spec.get("replicas", len(nodes) + 1 if lacks_pod else len(nodes))
         wanted = max(0, replicas - (strategy.get("rollingUpdate") or {}).get("partition", 0))
         if new < wanted:
-            return f"the rollout of {ref} stops with {new} of {counted(wanted, 'pod')} new and available"
+            return f"the rollout of {ref} stops with {new} of {format_count(wanted, 'pod')} new and available"
         return f"the rollout of {ref} stops with {len(living)} pods instead of {replicas}" if len(living) > replicas else ""
 
-    def _unplaced(self, state: State, number: int, pods: Pods) -> str:
+    def _explain_unplaced(self, state: State, number: int, pods: Pods) -> str:
         """Return what keeps a pod from running, or "". Pods lost with their volumes count last, and only with `--strict`."""
         world = self._world
         ref = self._group.workloads[number].ref
         claims = find_lost_claims(world, state, self._tied[number])
-        lost = [(pod, slot) for pod, slot in pods if not claims.isdisjoint(world.templates.of(pod).claims)] if claims else []
-        problem = self._waiting(state, ref, [entry for entry in pods if entry not in lost])
+        lost = [(pod, slot) for pod, slot in pods if not claims.isdisjoint(world.templates.get(pod).claims)] if claims else []
+        problem = self._explain_waiting(state, ref, [entry for entry in pods if entry not in lost])
         if problem or not lost or not self._is_strict:
             return problem
         # A StatefulSet creates no replacement while the old pod exists.
         node = world.topology.names[lost[0][1]]
-        return self._waiting(state, ref, lost) or f"a pod of {ref} is not replaced: it stays on the dead node {node}"
+        return self._explain_waiting(state, ref, lost) or f"a pod of {ref} is not replaced: it stays on the dead node {node}"
 
-    def _waiting(self, state: State, ref: Ref, pods: Pods) -> str:
+    def _explain_waiting(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
         for pod, slot in pods:
             phase = pod & PHASE
-            is_dead = world.hosts.phase(state, slot) >= DEAD
+            is_dead = world.hosts.get_phase(state, slot) >= DEAD
             if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
                 continue
             obstacles = world.templates.get_obstacles(state, pod)
@@ -310,37 +314,37 @@ class Judge:
                 return f"a pod of {ref} cannot start on {world.topology.names[slot]}: its volume is attached to another node"
         return ""
 
-    def _unready(self, state: State, ref: Ref, pods: Pods) -> str:
+    def _explain_never_ready(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
         if not world.group.dependents:
             return ""
         for pod, slot in pods:
             reason = explain_unready(world, state, slot, pod)
-            if pod & PHASE == STARTING and world.hosts.phase(state, slot) < DEAD:
-                reason = world.gates.find_rejection(state, REPORT_POD, world.templates.of(pod))
-            if reason and reason != FOLLOWS:
+            if pod & PHASE == STARTING and world.hosts.get_phase(state, slot) < DEAD:
+                reason = world.gates.find_rejection(state, REPORT_POD, world.templates.get(pod))
+            if reason and reason != NOT_LEADER:
                 return f"a pod of {ref} never becomes ready: {reason}"
         return ""
 
-    def _skewed(self, state: State, ref: Ref, own: Pods, pods: Pods) -> str:
+    def _explain_skew(self, state: State, ref: Ref, own: Pods, pods: Pods) -> str:
         scheduling = self._world.scheduling
-        running = dict.fromkeys([scheduling.pod_info(pod) for pod, _ in own if STARTING <= pod & PHASE < TERMINATING])
+        running = dict.fromkeys([scheduling.get_pod_info(pod) for pod, _ in own if STARTING <= pod & PHASE < TERMINATING])
         for pod in running:
             constraints = constraints_of(pod, "DoNotSchedule")
             for constraint in constraints:
-                counts = self._by_domain(state, pod, constraint, {other.key for other in constraints}, pods)
+                counts = self._count_by_domain(state, pod, constraint, {other.key for other in constraints}, pods)
                 if counts and max(counts.values()) - min(counts.values()) > constraint.max_skew:
                     shown = ", ".join([f"{count} in {domain}" for domain, count in sorted(counts.items())])
                     return f"{ref} allows a skew of {constraint.max_skew} over {constraint.key}, and its pods are {shown}"
         return ""
 
-    def _by_domain(self, state: State, pod: PodInfo, constraint: Constraint, keys: set[str], pods: Pods) -> dict[str, int]:
+    def _count_by_domain(self, state: State, pod: PodInfo, constraint: Constraint, keys: set[str], pods: Pods) -> dict[str, int]:
         """Return the number of matching pods in each eligible topology domain of a spread constraint."""
         world = self._world
         nodes = {
             number: world.topology.infos[number, UP]
             for number in range(len(state.nodes))
-            if world.hosts.phase(state, number) == UP
+            if world.hosts.get_phase(state, number) == UP
         }
         domains = {
             number: node.labels[constraint.key]
@@ -350,7 +354,7 @@ class Judge:
         counts = dict.fromkeys(domains.values(), 0)
         for other, slot in pods:
             if slot in domains and STARTING <= other & PHASE < TERMINATING:
-                info = world.scheduling.pod_info(other)
+                info = world.scheduling.get_pod_info(other)
                 if info.namespace == pod.namespace and constraint.selector.matches(info.labels):
                     counts[domains[slot]] += 1
         return counts

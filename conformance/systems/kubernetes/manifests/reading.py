@@ -19,14 +19,14 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn, expand
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import revive_finished_jobs, take_selected_hooks
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, completed, invented
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, annotated, read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, parse_annotated, read_annotations
 from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     AppVersion,
     derive_change,
@@ -42,14 +42,14 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import val
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, explain, find_unaccepted
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.release import MIXED, Release
 
 NAMED_MAX = 5
-OF_NODES = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
+PLACEMENT_KINDS = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
 """The kinds whose objects in a dump record where pods run."""
-ABOUT_PODS = ("PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
+POLICY_KINDS = ("PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
 
 
 class NoWorkload(InvalidInput):
@@ -83,7 +83,7 @@ class Inputs:
     left_out: tuple[LeftOut, ...] = ()
     notes: tuple[str, ...] = ()
 
-    def reason_to_accept(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
+    def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
         concerned = [*refs]
         concerned += [stand_in.owner for stand_in in self.stand_ins if stand_in.ref in concerned]
@@ -111,20 +111,22 @@ def read_inputs(
         raise InvalidInput("-", None, "expected standard input only once")
     decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict, release)
     old_decoder = Decoder(decoder.resources, is_strict=False, release=release)
-    old = _version(expand(old_decoder.decoded(read_manifests(deployed, limits), namespace), old_decoder, kinds).objects)
-    expansion = expand(decoder.decoded(read_manifests(paths, limits), namespace), decoder, kinds)
+    old = _assemble_version(
+        expand(old_decoder.decode_all(read_manifests(deployed, limits), namespace), old_decoder, kinds).objects
+    )
+    expansion = expand(decoder.decode_all(read_manifests(paths, limits), namespace), decoder, kinds)
     given = expansion.objects + take_selected_hooks(decoder, expansion.objects, namespace)
-    new = _version(merge_workloads(old, given), filter(keeps_replicas, old))
+    new = _assemble_version(merge_workloads(old, given), filter(keeps_replicas, old))
     accepted = [*accepted]
     for ref, manifest in decoder.custom:
         accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
-    if not any(template_of(found.value) for found in new):
+    if not any(find_pod_template(found.value) for found in new):
         if unaccepted := find_unaccepted(expansion.left_out, accepted, ""):
             raise OnlyLeftOut(str(paths[0]), None, explain(unaccepted))
         if expansion.left_out:
             raise NoWorkload(str(paths[0]), None, "all its owners of pods are accepted as left_out: omit it from the check")
-        problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
-        if any(found.kind.name in ABOUT_PODS for found in new):
+        problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_describe_contents(new, decoder)}"
+        if any(found.kind.name in POLICY_KINDS for found in new):
             raise OnlyPolicies(str(paths[0]), None, problem)
         raise NoWorkload(str(paths[0]), None, problem)
     assumptions = [*decoder.remarks.values(), *[f"{found.owner} is explored as {found.ref}" for found in expansion.stand_ins]]
@@ -140,15 +142,15 @@ def read_inputs(
     if not has_nodes:
         if any(map(_is_placed, (*new, *old))):
             assumptions.append("the input has no Nodes, so its pods are placed anew")
-        new = _unplaced(new)
-        old = _unplaced(old)
+        new = _strip_placement(new)
+        old = _strip_placement(old)
     _require_predecessors(old, new)
     refs = {found.ref for found in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
     kept = [found for found in old if found.ref not in refs and not is_pruned(found)]
     validate_needs(old, new)
     validate_needs(new, kept)
-    added = environment.assumed([*old, *new])
+    added = environment.assume_missing([*old, *new])
     shared = [found for found, _ in added]
     versions = AppVersion(old, old_decoder.unread), AppVersion(new, decoder.unread)
     admission.validate([*shared, *old])
@@ -159,22 +161,22 @@ def read_inputs(
     if deployed:
         assumptions += describe_change(change, *versions)
     if not has_nodes:
-        machines, sentences = invented(nodes, [*find_demanding(old, new)])
+        machines, sentences = generate_nodes(nodes, [*find_demanding(old, new)])
         shared = [*machines, *shared]
         assumptions = [*sentences, *assumptions]
     objects = [
         *shared,
         # Pods, ReplicaSets and ControllerRevisions that a controller has made belong only to the deployed version.
-        *[found for found in kept if not (found.kind.name in OF_NODES[:3] and dumps.controller_of(found.value))],
+        *[found for found in kept if not (found.kind.name in PLACEMENT_KINDS[:3] and dumps.find_controller_ref(found.value))],
         *new,
     ]
     return Inputs(
-        tuple(admission.without_addresses(found.value) for found in objects),
-        tuple(admission.without_addresses(found.value) for found in (*shared, *old)) if deployed else None,
+        tuple(admission.strip_addresses(found.value) for found in objects),
+        tuple(admission.strip_addresses(found.value) for found in (*shared, *old)) if deployed else None,
         {found.ref: found.origin for found in (*old, *new) if found.origin},
-        (*assumptions, *_shortened(added), *_lacking([*old, *new]), *_selecting_nothing(objects)),
-        (*_omitted(decoder), *map(describe, expansion.left_out)),
-        (*accepted, *[acceptance for found in objects for acceptance in annotated(found)]),
+        (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new]), *_note_empty_selectors(objects)),
+        (*_list_omitted(decoder), *map(describe, expansion.left_out)),
+        (*accepted, *[acceptance for found in objects for acceptance in parse_annotated(found)]),
         change=change,
         former_change=derive_change(versions[0], versions[0]),
         stand_ins=tuple(expansion.stand_ins),
@@ -183,29 +185,31 @@ def read_inputs(
     )
 
 
-def _version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Found]:
+def _assemble_version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Found]:
     """Return the objects of one version without duplicates, as they are shortly after being applied."""
     by_ref: dict[Ref, Found] = {}
     for entry in objects:
         earlier = by_ref.setdefault(entry.ref, entry)
         if earlier.value != entry.value and not (earlier.is_saved and entry.is_saved):
             hint = ": to change a cluster, give its dump with --from" if earlier.is_saved or entry.is_saved else ""
-            raise admission.invalid(entry, f"expected this object once, but {earlier.origin} has another version of it{hint}")
+            raise admission.make_object_error(
+                entry, f"expected this object once, but {earlier.origin} has another version of it{hint}"
+            )
     by_ref |= {entry.ref: entry for entry in revive_finished_jobs([*by_ref.values()])}
     running = [
-        completed(entry) if entry.kind.name == "Node" else entry for entry in by_ref.values() if not dumps.is_finished(entry)
+        complete_node(entry) if entry.kind.name == "Node" else entry for entry in by_ref.values() if not dumps.is_finished(entry)
     ]
-    running = [*scaled(running, replicas_of(before))]
-    return [*running, *dumps.missing_replica_sets(running)]
+    running = [*resolve_replicas(running, collect_replicas(before))]
+    return [*running, *dumps.infer_replica_sets(running)]
 
 
 def _require_predecessors(old: Sequence[Found], new: Sequence[Found]) -> None:
     """Raise InvalidInput if a dump has the pods of a workload, but not the deployed version from which its rollout starts."""
     deployed = {found.ref for found in old}
-    owners = {dumps.controller_of(found.value) for found in (*old, *dumps.missing_replica_sets([*old, *new]))}
+    owners = {dumps.find_controller_ref(found.value) for found in (*old, *dumps.infer_replica_sets([*old, *new]))}
     for found in new:
         if found.ref in owners and found.ref not in deployed:
-            raise admission.invalid(
+            raise admission.make_object_error(
                 found, f"the dump of --from has its pods, but not its deployed version: add {found.kind.plural}"
             )
 
@@ -214,21 +218,21 @@ def _is_placed(found: Found) -> bool:
     return found.is_saved and found.kind.name == "Pod"
 
 
-def _unplaced(objects: Iterable[Found]) -> list[Found]:
+def _strip_placement(objects: Iterable[Found]) -> list[Found]:
     """Remove everything that ties the objects of a dump to the nodes of their cluster."""
     kept = []
     for entry in objects:
-        is_bare_replica_set = entry.kind.name == "ReplicaSet" and not dumps.controller_of(entry.value)
+        is_bare_replica_set = entry.kind.name == "ReplicaSet" and not dumps.find_controller_ref(entry.value)
         if entry.is_saved and entry.kind.name == "PersistentVolumeClaim":
             spec = {name: value for name, value in entry.value["spec"].items() if name != "volumeName"}
             metadata = {"name": entry.ref.name, "namespace": entry.ref.namespace}
             kept.append(entry._replace(value=entry.value | {"metadata": metadata, "spec": spec, "status": {}}, is_saved=False))
-        elif not entry.is_saved or entry.kind.name not in OF_NODES or is_bare_replica_set:
+        elif not entry.is_saved or entry.kind.name not in PLACEMENT_KINDS or is_bare_replica_set:
             kept.append(entry)
     return kept
 
 
-def _shortened(added: Sequence[environment.Assumed]) -> Iterator[str]:
+def _summarize_assumed(added: Sequence[environment.Assumed]) -> Iterator[str]:
     """Yield the assumptions about the first few objects of each kind. A dump without claims may lack hundreds of them."""
     for kind, count in Counter(found.kind.name for found, _ in added).items():
         yield from [sentence for found, sentence in added if found.kind.name == kind][:NAMED_MAX]
@@ -236,7 +240,7 @@ def _shortened(added: Sequence[environment.Assumed]) -> Iterator[str]:
             yield f"the same is assumed of {count - NAMED_MAX} more objects of the kind {kind}"
 
 
-def _lacking(objects: Sequence[Found]) -> Iterator[str]:
+def _note_missing_kinds(objects: Sequence[Found]) -> Iterator[str]:
     """Yield a note if a dump lacks an important kind. The cluster may have none, or the dump may not have requested it."""
     if any(found.is_saved and found.kind.name == "Node" for found in objects):
         present = {found.kind.plural for found in objects}
@@ -244,11 +248,11 @@ def _lacking(objects: Sequence[Found]) -> Iterator[str]:
             yield f"the cluster has no {' and no '.join(missing)}, since the dump has none"
 
 
-def _selecting_nothing(objects: Sequence[Found]) -> Iterator[str]:
+def _note_empty_selectors(objects: Sequence[Found]) -> Iterator[str]:
     """Yield a note for each Service or budget that selects no pod. With a misspelt selector, nothing could violate it."""
     labels: dict[str, list[Mapping[str, str]]] = {}
     for found in objects:
-        if template := template_of(found.value):
+        if template := find_pod_template(found.value):
             labels.setdefault(found.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
     for found in objects:
         selector = found.value.get("spec", {}).get("selector")
@@ -260,15 +264,15 @@ def _selecting_nothing(objects: Sequence[Found]) -> Iterator[str]:
             yield f"{found.origin}: {found.ref} selects no pod in the namespace {found.ref.namespace} of these manifests"
 
 
-def _omitted(decoder: Decoder) -> Iterator[str]:
+def _list_omitted(decoder: Decoder) -> Iterator[str]:
     yield from (f"{count} {kind}" for kind, count in sorted(decoder.ignored.items()))
     kinds_with_pods = ("Pod", "Job", "Deployment", "StatefulSet", "DaemonSet")
     hooks = [str(hook) for hook in decoder.hooks if hook.value["kind"] in kinds_with_pods]
     if hooks:
-        more = [counted(len(hooks) - NAMED_MAX, "other")] if len(hooks) > NAMED_MAX else []
-        yield f"hooks and tests of Helm: {listed([*hooks[:NAMED_MAX], *more])}"
+        more = [format_count(len(hooks) - NAMED_MAX, "other")] if len(hooks) > NAMED_MAX else []
+        yield f"hooks and tests of Helm: {join_with_and([*hooks[:NAMED_MAX], *more])}"
 
 
-def _contents(objects: Iterable[Found], decoder: Decoder) -> str:
+def _describe_contents(objects: Iterable[Found], decoder: Decoder) -> str:
     kinds = Counter(found.kind.name for found in objects) + decoder.ignored
-    return f"only {listed(sorted(kinds)[:NAMED_MAX])}" if kinds else "none"
+    return f"only {join_with_and(sorted(kinds)[:NAMED_MAX])}" if kinds else "none"

@@ -13,11 +13,11 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import STAYING, limits_of, owner_of
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import STAYING, find_autoscaler_limits, find_workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change, parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 AFTER_CHANGE = "Events without a rollout start after the change, with the pods of changed templates placed anew."
 AT_MINIMUM = "Events also start with all autoscaled workloads at their minReplicas, or at 1 if that is 0."
@@ -60,8 +60,8 @@ def derive_problem(problem: Problem, event: str, *, is_at_minimum: bool) -> Prob
 def is_installed_at_minimum(problem: Problem, event: str, workloads: Collection[Ref]) -> bool:
     """Return whether one of some workloads starts an event at its autoscaler's minimum, without having been scaled down."""
     objects = problem.objects if _starts_after_change(problem, event) else _get_installed(problem)
-    limits = limits_of(objects)
-    specs = {ref_of(value): value.get("spec", {}) for value in objects}
+    limits = find_autoscaler_limits(objects)
+    specs = {make_ref(value): value.get("spec", {}) for value in objects}
     return any(ref in limits and specs.get(ref, {}).get("replicas") == limits[ref][0] for ref in workloads)
 
 
@@ -71,16 +71,16 @@ def _apply_change(problem: Problem) -> Problem:
     The pods of a dump stay unless a rollout replaces them. Accounts, classes and claims that the change prunes stay for the
     installation, since the pods that run were created with them.
     """
-    old = {ref_of(manifest): manifest for manifest in problem.old or ()}
-    new = {ref_of(manifest): manifest for manifest in problem.objects}
+    old = {make_ref(manifest): manifest for manifest in problem.old or ()}
+    new = {make_ref(manifest): manifest for manifest in problem.objects}
     staying = []
     for ref, value in old.items():
         if ref in new:
             continue
-        if not controller_of(value):
+        if not find_controller_ref(value):
             is_staying = ref.kind in STAYING
         else:
-            owner = owner_of(value, old)
+            owner = find_workload(value, old)
             is_staying = owner not in old or (owner in new and _keeps_pods(old[owner], new[owner]))
         if is_staying:
             staying.append(value)
@@ -119,10 +119,10 @@ def _get_installed(problem: Problem) -> Iterable[Json]:
 
 def _find_minimums(problem: Problem) -> dict[Ref, int]:
     """Return the fewest replicas of each workload that is installed with more. Without a pod, nothing could be violated."""
-    limits = limits_of(_get_installed(problem))
+    limits = find_autoscaler_limits(_get_installed(problem))
     minimums = {}
     for value in _get_installed(problem):
-        if (ref := ref_of(value)) in limits:
+        if (ref := make_ref(value)) in limits:
             minimum = max(1, limits[ref][0])
             if value["spec"].get("replicas", 0) > minimum:
                 minimums[ref] = minimum
@@ -132,7 +132,7 @@ def _find_minimums(problem: Problem) -> dict[Ref, int]:
 def _scale_to_minimum(problem: Problem) -> Problem:
     minimums = _find_minimums(problem)
     objects = tuple(
-        value | {"spec": value["spec"] | {"replicas": minimums[ref_of(value)]}} if ref_of(value) in minimums else value
+        value | {"spec": value["spec"] | {"replicas": minimums[make_ref(value)]}} if make_ref(value) in minimums else value
         for value in _get_installed(problem)
     )
     return replace(problem, objects=objects) if problem.old is None else replace(problem, old=objects)

@@ -24,7 +24,7 @@ PENDING, NOMINATED, STARTING, UNREADY, READY, AVAILABLE, TERMINATING, PREEMPTED,
 """The phases of a pod. A READY pod becomes AVAILABLE after minReadySeconds. A PREEMPTED pod is terminating, too."""
 PHASE, AWAITED, TEMPLATE = 15, 16, 5
 """The mask of the phase, the bit that says that a drain waits for the pod, and the shift of the template's number."""
-GONE = -1
+NO_POD = -1
 """Stands for a pod that does not exist."""
 NOWHERE = -1
 """The slot of pods without a node. Pending pods of DaemonSets, and nominated pods, are at the node for which they wait."""
@@ -52,7 +52,7 @@ class Memo(dict[Key, Value], Generic[Key, Value]):
         return value
 
 
-def in_phase(pod: int, phase: int) -> int:
+def change_phase(pod: int, phase: int) -> int:
     """Return the same pod in another phase."""
     return pod & ~PHASE | phase
 
@@ -159,14 +159,14 @@ class Hosts:
 
     def __init__(self) -> None:
         self.all: list[Host] = []
-        self.numbers: Memo[Host, int] = Memo(self._new)
+        self.numbers: Memo[Host, int] = Memo(self._add)
         self._changed: Memo[tuple[int, int, int], int] = Memo(self._change)
         assert self.numbers[Host()] == 0
 
-    def changed(self, state: State, changes: Sequence[PodChange]) -> State:
+    def apply(self, state: State, changes: Sequence[PodChange]) -> State:
         """Return the state after some changes of pods."""
         if len(changes) > SINGLE_CHANGES_MAX:
-            return self._change_at_once(state, changes)
+            return self._apply_in_bulk(state, changes)
         nodes = [*state.nodes]
         waiting = state.waiting
         for _, source, before, target, after, _ in changes:
@@ -174,24 +174,24 @@ class Hosts:
                 nodes[source] = self._changed[nodes[source], before, after]
                 continue
             if source != NOWHERE:
-                nodes[source] = self._changed[nodes[source], before, GONE]
-            elif before != GONE:
-                waiting = _exchanged(waiting, before, GONE)
+                nodes[source] = self._changed[nodes[source], before, NO_POD]
+            elif before != NO_POD:
+                waiting = _replace_pod(waiting, before, NO_POD)
             if target != NOWHERE:
-                nodes[target] = self._changed[nodes[target], GONE, after]
-            elif after != GONE:
-                waiting = _exchanged(waiting, GONE, after)
+                nodes[target] = self._changed[nodes[target], NO_POD, after]
+            elif after != NO_POD:
+                waiting = _replace_pod(waiting, NO_POD, after)
         return State(tuple(nodes), waiting, *state[2:])
 
-    def with_host(self, state: State, node: int, host: Host) -> State:
+    def replace_host(self, state: State, node: int, host: Host) -> State:
         """Return the state with another content of one node."""
         return state._replace(nodes=(*state.nodes[:node], self.numbers[host], *state.nodes[node + 1 :]))
 
-    def with_phase(self, state: State, node: int, phase: int) -> State:
+    def set_phase(self, state: State, node: int, phase: int) -> State:
         """Return the state with one node in another phase."""
-        return self.with_host(state, node, self.all[state.nodes[node]]._replace(phase=phase))
+        return self.replace_host(state, node, self.all[state.nodes[node]]._replace(phase=phase))
 
-    def pods(self, state: State) -> list[tuple[int, int]]:
+    def list_pods(self, state: State) -> list[tuple[int, int]]:
         """Return all pods with their slots, sorted."""
         hosts = self.all
         pods = [(pod, node) for node, number in enumerate(state.nodes) if number for pod in hosts[number].pods]
@@ -199,26 +199,26 @@ class Hosts:
         pods.sort()
         return pods
 
-    def ready_pods(self, state: State) -> list[tuple[int, int]]:
+    def list_ready_pods(self, state: State) -> list[tuple[int, int]]:
         """Return the ready pods on live nodes, with their slots."""
-        ready = [(pod, slot) for pod, slot in self.pods(state) if pod & PHASE in (READY, AVAILABLE)]
-        return [(pod, slot) for pod, slot in ready if self.phase(state, slot) < DEAD]
+        ready = [(pod, slot) for pod, slot in self.list_pods(state) if pod & PHASE in (READY, AVAILABLE)]
+        return [(pod, slot) for pod, slot in ready if self.get_phase(state, slot) < DEAD]
 
-    def phase(self, state: State, slot: int) -> int:
+    def get_phase(self, state: State, slot: int) -> int:
         """Return the phase of the node in a slot, or UP for NOWHERE."""
         return UP if slot == NOWHERE else self.all[state.nodes[slot]].phase
 
-    def _new(self, host: Host) -> int:
+    def _add(self, host: Host) -> int:
         self.all.append(host)
         return len(self.all) - 1
 
-    def _change_at_once(self, state: State, changes: Sequence[PodChange]) -> State:
+    def _apply_in_bulk(self, state: State, changes: Sequence[PodChange]) -> State:
         pods = {slot: Counter(self.all[number].pods) for slot, number in enumerate(state.nodes)}
         pods[NOWHERE] = Counter(state.waiting)
         for change in changes:
-            if change.before != GONE:
+            if change.before != NO_POD:
                 pods[change.source][change.before] -= 1
-            if change.after != GONE:
+            if change.after != NO_POD:
                 pods[change.target][change.after] += 1
         held = {slot: tuple(sorted(counts.elements())) for slot, counts in pods.items()}
         nodes = [self.numbers[self.all[number]._replace(pods=held[slot])] for slot, number in enumerate(state.nodes)]
@@ -227,14 +227,14 @@ class Hosts:
     def _change(self, key: tuple[int, int, int]) -> int:
         number, before, after = key
         phase, pods, claims = self.all[number]
-        return self.numbers[Host(phase, _exchanged(pods, before, after), claims)]
+        return self.numbers[Host(phase, _replace_pod(pods, before, after), claims)]
 
 
-def _exchanged(pods: tuple[int, ...], before: int, after: int) -> tuple[int, ...]:
+def _replace_pod(pods: tuple[int, ...], before: int, after: int) -> tuple[int, ...]:
     changed = [*pods]
-    if before != GONE:
+    if before != NO_POD:
         changed.remove(before)
-    if after != GONE:
+    if after != NO_POD:
         changed.append(after)
         changed.sort()
     return tuple(changed)

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
     Placement,
     Violation,
 )
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 NO_PROBE = "no_readiness_probe"
 NO_PRE_STOP = "no_pre_stop"
@@ -41,12 +41,16 @@ def find_hazards(inventory: Inventory) -> dict[tuple[str, Ref], Ref]:
     """Return each hazard of each workload of the latest version, with the first Service that has it."""
     hazards: dict[tuple[str, Ref], Ref] = {}
     for value in inventory.problem.objects:
-        if value["kind"] not in (*DECLARING, "Job", "CronJob") or controller_of(value) or not (template := template_of(value)):
+        if (
+            value["kind"] not in (*DECLARING, "Job", "CronJob")
+            or find_controller_ref(value)
+            or not (template := find_pod_template(value))
+        ):
             continue
         labels = (template.get("metadata") or {}).get("labels") or {}
         for service in find_selecting(inventory.services, value["metadata"]["namespace"], labels):
-            for name in hazards_of(value["kind"], template["spec"], service):
-                hazards.setdefault((name, ref_of(value)), ref_of(service))
+            for name in find_pod_hazards(value["kind"], template["spec"], service):
+                hazards.setdefault((name, make_ref(value)), make_ref(service))
     return hazards
 
 
@@ -95,7 +99,7 @@ def find_serving(pod: Json, service: Json) -> dict[str, int | str | None]:
     return declared or guessed
 
 
-def hazards_of(kind: str, pod: Json, service: Json) -> Iterator[str]:
+def find_pod_hazards(kind: str, pod: Json, service: Json) -> Iterator[str]:
     """Yield the hazards of the pods of a workload behind a Service."""
     names = find_serving(pod, service)
     if not names:

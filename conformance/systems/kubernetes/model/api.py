@@ -1,9 +1,9 @@
 """The API servers and their store as one component of the model checker. Each request is served in one atomic step.
 
 The explorer needs immutable, hashable states, but the API server of `impl/` is a mutable object. So the state (`Stored`) is
-only the log of writes since the setup, with one entry per store revision. For each request, `_Running` rebuilds a store and an
-API server from that log, serves the request, and collects the new writes. An API server with a stale watch cache gets only a
-prefix of the log.
+only the log of writes since the setup, with one entry per store revision. For each request, `_RebuiltServer` rebuilds a store
+and an API server from that log, serves the request, and collects the new writes. An API server with a stale watch cache gets
+only a prefix of the log.
 
 A log grows without bound. A normalized state therefore keeps only the latest objects, all with the same resourceVersion, and
 clients mark their copy as stale as soon as a later one exists (see `normalization`).
@@ -74,13 +74,13 @@ class Sent(NamedTuple):
     after: int = 0
 
     @classmethod
-    def of(cls, request: Request, server: int = 0, now: float = START) -> Sent:
+    def from_request(cls, request: Request, server: int = 0, now: float = START) -> Sent:
         """Convert a request to a hashable value."""
         content_type = request.headers.get("content-type", "")
         agent = request.headers.get("user-agent", "")
         return cls(request.method, request.url, request.body.decode(), content_type, agent, server, now)
 
-    def request(self) -> Request:
+    def to_request(self) -> Request:
         """Convert the value back to a request."""
         headers = {"content-type": self.content_type, "user-agent": self.agent}
         return Request.to(self.method, self.url, headers, self.body.encode())
@@ -89,7 +89,7 @@ class Sent(NamedTuple):
 RESTART = Sent(MAINTENANCE, "restart")
 
 
-def uid(number: int) -> str:
+def make_uid(number: int) -> str:
     """Return the UID of the object that the setup request with this number creates."""
     return f"00000000-0000-4000-8000-{number:012x}"
 
@@ -138,7 +138,7 @@ class Stored(NamedTuple):
     restarted: int = 0
 
 
-class Numbers(Random):
+class FixedRandom(Random):
     """A stand-in for `Random` that derives generated names and UIDs from one number, so that equal states stay equal."""
 
     def __init__(self, number: int) -> None:
@@ -210,15 +210,17 @@ class Api(Program):
         """Serve a request, and notify the components that watch what it has changed."""
         if sent == RESTART:
             return Done(state._replace(restarted=len(state.log)), Got(200, "{}"))
-        running = _Running(self, state, sent)
+        running = _RebuiltServer(self, state, sent)
         response = running.handle(sent)
         if isinstance(response.body, Watch):
-            return Done(state, self._opened(running, response.body, sent))
-        answer = Got(response.code, json.dumps(self._shown(response.body), sort_keys=True))
+            return Done(state, self._open_watch(running, response.body, sent))
+        answer = Got(response.code, json.dumps(self._normalize(response.body), sort_keys=True))
         if not running.made:
             return Done(state, answer)
         log = (*state.log, *running.made)
-        return Done(state._replace(log=self._merged(log) if self.is_normalized else log), answer, self._notifications(running))
+        return Done(
+            state._replace(log=self._squash(log) if self.is_normalized else log), answer, self._collect_notifications(running)
+        )
 
     def observe(self, _state: Stored, _change: object, *, can_wait: bool = True) -> None:  # noqa: ARG002
         raise TypeError("nobody informs the API server")
@@ -226,14 +228,14 @@ class Api(Program):
     @cached_property
     def first(self) -> Mapping[str, str]:
         """The stored objects at the beginning."""
-        return _first(self.setup, self.release)
+        return _run_setup(self.setup, self.release)
 
-    def _merged(self, log: Iterable[Changes]) -> tuple[Changes, ...]:
+    def _squash(self, log: Iterable[Changes]) -> tuple[Changes, ...]:
         """Merge all writes into one, and omit the changes that were undone."""
         last = dict([change for changes in log for change in changes])
         return (tuple(sorted([(key, data) for key, data in last.items() if self.first.get(key) != data])),)
 
-    def _shown(self, value: Any) -> Any:
+    def _normalize(self, value: Any) -> Any:
         """Return an object as clients get it: without managedFields, and with the common version if the state is normalized."""
         metadata = value.get("metadata") if isinstance(value, dict) else None
         if not metadata:
@@ -241,31 +243,31 @@ class Api(Program):
         kept = {name: content for name, content in metadata.items() if name != "managedFields"}
         if self.is_normalized and "resourceVersion" in kept:
             kept["resourceVersion"] = str(FIRST_VERSION)
-        items = {"items": [self._shown(item) for item in value["items"]]} if "items" in value else {}
+        items = {"items": [self._normalize(item) for item in value["items"]]} if "items" in value else {}
         return value | {"metadata": kept} | items
 
-    def _seen(self, path: str, events: Iterable[Any]) -> Iterator[Seen]:
+    def _encode_events(self, path: str, events: Iterable[Any]) -> Iterator[Seen]:
         for type_, value in events:
             if type_ == "ERROR":
                 yield Seen(path, type_, json.dumps(value, sort_keys=True), 0)
             elif type_ != "BOOKMARK":
-                shown = self._shown(value)
+                shown = self._normalize(value)
                 yield Seen(path, type_, json.dumps(shown, sort_keys=True), int(shown["metadata"]["resourceVersion"]))
 
-    def _opened(self, running: _Running, watch: Watch, sent: Sent) -> Opened:
+    def _open_watch(self, running: _RebuiltServer, watch: Watch, sent: Sent) -> Opened:
         path = sent.url.partition(WATCHED)[0].rstrip("&?")
         first = watch.take("")
         version = int(watch.bookmark("").object["metadata"]["resourceVersion"])
         running.catch_up()
         version = FIRST_VERSION if self.is_normalized else version
-        return Opened(tuple(self._seen(path, first)), version, tuple(self._seen(path, watch.take(""))))
+        return Opened(tuple(self._encode_events(path, first)), version, tuple(self._encode_events(path, watch.take(""))))
 
-    def _notifications(self, running: _Running) -> tuple[tuple[str, Seen], ...]:
-        seen = {path: tuple(self._seen(path, watch.take(""))) for path, watch in running.watches.items()}
+    def _collect_notifications(self, running: _RebuiltServer) -> tuple[tuple[str, Seen], ...]:
+        seen = {path: tuple(self._encode_events(path, watch.take(""))) for path, watch in running.watches.items()}
         return tuple([(name, event) for name, paths in self.watches.items() for path in paths for event in seen[path]])
 
 
-class _Running:
+class _RebuiltServer:
     """A store and an API server that are rebuilt from a state to serve one request. `made` collects the new writes."""
 
     def __init__(self, api: Api, state: Stored, sent: Sent) -> None:
@@ -277,9 +279,13 @@ class _Running:
         if api.is_normalized and log:
             objects |= dict(log.pop())  # type: ignore[arg-type]
         # A new object gets the lowest number that no UID uses yet.
-        number = next(free for free in range(1, 1000) if not any(uid(free) in (data or "") for data in _all(objects, log)))
-        self.context = Context(timestamp(self._now), Numbers(number), bugs=api.bugs)
-        self._store = _store(objects)
+        number = next(
+            free
+            for free in range(1, 1000)
+            if not any(make_uid(free) in (data or "") for data in _list_all_versions(objects, log))
+        )
+        self.context = Context(timestamp(self._now), FixedRandom(number), bugs=api.bugs)
+        self._store = _build_store(objects)
         self._lags = bool(sent.server)
         self._sent = sent
         self._meanwhile = list[Sent]()
@@ -288,7 +294,7 @@ class _Running:
         writes: list[tuple[tuple[StoreEvent, ...], int]] = []
         for number in range(len(log) + 1):
             if number == started_at:
-                self._server = self._started()
+                self._server = self._start_server()
             if number < len(log):
                 writes.append((_write(self._store, log[number]), self._store.store.revision))
         seen = state.seen[sent.server - 1] if sent.server else range(started_at, len(log))
@@ -298,20 +304,20 @@ class _Running:
         self.watches: dict[str, Watch] = {}
         if sent.method != "GET":
             paths = dict.fromkeys(path for paths in api.watches.values() for path in paths)
-            watcher = self._watcher()
+            watcher = self._choose_watch_server()
             for path in paths:
                 url = f"{path}{'&' if '?' in path else '?'}{WATCHED}&resourceVersion={self._store.store.revision}"
                 request = Request.to("GET", url)
                 self.watches[path] = self._run(watcher.handle(request, Context("", self.context.random))).body
 
-    def _watcher(self) -> ApiServer:
+    def _choose_watch_server(self) -> ApiServer:
         """Return the API server that serves other components' watches. It never lags: their informers model the delay."""
         if not self._lags:
             return self._server
-        self._other = self._started()
+        self._other = self._start_server()
         return self._other
 
-    def _started(self) -> ApiServer:
+    def _start_server(self) -> ApiServer:
         caches = self._run(storage.WatchCaches.start(self._api.history, self._api.bugs))
         return ApiServer(caches, bugs=self._api.bugs, settings=Settings(release=self._api.release))
 
@@ -322,7 +328,7 @@ class _Running:
             verb, _, address = sent.url.partition(" ")
             self._run(repair(self.context) if verb == "repair" else register(address, self.context))
             return Response(200, {})
-        return self._run(self._server.handle(sent.request(), self.context))  # type: ignore[no-any-return]
+        return self._run(self._server.handle(sent.to_request(), self.context))  # type: ignore[no-any-return]
 
     def catch_up(self) -> None:
         """Deliver the outstanding writes to the watch cache."""
@@ -330,9 +336,9 @@ class _Running:
             self._server.caches.observe(events, version)
 
     def _run(self, operation: storage.Operation[Any]) -> Any:
-        return storage.run(operation, self._answer)
+        return storage.run(operation, self._serve_store_request)
 
-    def _answer(self, request: StoreRequest) -> StoreResponse | StoreError:
+    def _serve_store_request(self, request: StoreRequest) -> StoreResponse | StoreError:
         if self._meanwhile and len(self.made) == self._sent.after:
             others = self._meanwhile
             self._meanwhile = []
@@ -340,7 +346,7 @@ class _Running:
                 self.handle(sent)
         applied = self._store.do(request, 0)
         if applied.events:
-            self.made.append(tuple([_change(event) for event in applied.events]))
+            self.made.append(tuple([_encode_change(event) for event in applied.events]))
             version = self._store.store.revision
             if not self._lags:
                 self._server.caches.observe(applied.events, version)
@@ -369,11 +375,11 @@ class View:
         return [json.loads(data) for _, data in found]
 
 
-def _all(first: Mapping[str, str], log: Iterable[Changes]) -> list[str | None]:
+def _list_all_versions(first: Mapping[str, str], log: Iterable[Changes]) -> list[str | None]:
     return [*first.values(), *(data for changes in log for _, data in changes)]
 
 
-def _store(objects: Mapping[str, str]) -> Server:
+def _build_store(objects: Mapping[str, str]) -> Server:
     store = Server.alone(Options(max_txn_ops=1 << 20))
     _write(store, tuple(objects.items()))
     return store
@@ -387,7 +393,7 @@ def _write(store: Server, changes: Changes) -> tuple[StoreEvent, ...]:
     return store.do(TxnRequest((), tuple(requests), ()), 0).events
 
 
-def _change(event: StoreEvent) -> tuple[str, str | None]:
+def _encode_change(event: StoreEvent) -> tuple[str, str | None]:
     key = event.kv.key.decode()
     if event.type is EventType.DELETE:
         return key, None
@@ -396,24 +402,26 @@ def _change(event: StoreEvent) -> tuple[str, str | None]:
     return key, json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
-def _first(setup: Sequence[Sent | Callable[[Answers], Sent]], release: Release) -> Mapping[str, str]:
+def _run_setup(setup: Sequence[Sent | Callable[[Answers], Sent]], release: Release) -> Mapping[str, str]:
     """Send the setup requests, which must succeed, to a new API server. Return the stored objects."""
     store = Server.alone()
     server = ApiServer(storage.WatchCaches(store.store.revision), settings=Settings(release=release))
     stored: dict[str, str | None] = {}
 
-    def answer(request: StoreRequest) -> StoreResponse | StoreError:
+    def serve_store_request(request: StoreRequest) -> StoreResponse | StoreError:
         applied = store.do(request, 0)
         if applied.events:
             server.caches.observe(applied.events, store.store.revision)
-            stored.update([_change(event) for event in applied.events])
+            stored.update([_encode_change(event) for event in applied.events])
         return applied.answer
 
-    storage.run(bootstrap(server, Context(timestamp(START), Random(0))), answer)
+    storage.run(bootstrap(server, Context(timestamp(START), Random(0))), serve_store_request)
     answers: Answers = ()
     for number, given in enumerate(setup, 1):
         sent = given if isinstance(given, Sent) else given(answers)
-        response = storage.run(server.handle(sent.request(), Context(timestamp(START), Numbers(number))), answer)
+        response = storage.run(
+            server.handle(sent.to_request(), Context(timestamp(START), FixedRandom(number))), serve_store_request
+        )
         if response.code >= 300:
             problem = f"expected success in the setup, got {response.code}: {response.body.get('message')}"
             raise InvalidInput(f"{sent.method} {sent.url}", None, problem)

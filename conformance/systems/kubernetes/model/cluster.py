@@ -1,7 +1,8 @@
 """The types that define an example cluster for `kubeproof explore`.
 
-A `Cluster` lists the components, the initial objects, the allowed faults and one property to check (`Promise`). Each example in
-`clusters/` is a function that builds one for the selected `Bugs`, and `model.py` turns it into a system for the explorer.
+A `Cluster` lists the components, the initial objects, the allowed faults and one property to check (`ClusterProperty`). Each
+example in `clusters/` is a function that builds one for the selected `Bugs`, and `model.py` turns it into a system for the
+explorer.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ Requests = tuple[Sent | Callable[[Answers], Sent], ...]
 """A sequence of requests. A request that depends on earlier responses is given as a function of them."""
 
 
-class Promise(NamedTuple):
+class ClusterProperty(NamedTuple):
     """The property of a cluster. `holds` gets the stored objects, and the state of each component by name.
 
     By default it is an invariant. With `is_goal`, it must instead be reachable, without further faults, from every state that
@@ -42,7 +43,7 @@ class Cluster(NamedTuple):
     The last four fields are options of `api.Api`.
     """
 
-    promise: Promise
+    promise: ClusterProperty
     programs: Mapping[str, Program]
     setup: Requests = ()
     budgets: Mapping[str, int] = {}
@@ -63,7 +64,7 @@ class Bugs:
         require_known("options.fixes", fixed, KNOWN_FIXES)
         self.fixes = Fixes(**dict.fromkeys(fixed, True))
 
-    def of(self, all_off: Switches) -> Switches:
+    def apply_to(self, all_off: Switches) -> Switches:
         """Return the bug switches of one package with the injected bugs on. `all_off` has its switches, all off."""
         switches: Any = all_off
         return replace(switches, **{field.name: True for field in fields(switches) if field.name in self._names})  # type: ignore[no-any-return]

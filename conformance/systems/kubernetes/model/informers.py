@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model.api import WATCHED, Opened, Seen, Sent
-from kubeproof.conformance.systems.kubernetes.model.normalization import gone, outdated
+from kubeproof.conformance.systems.kubernetes.model.normalization import mark_copies_stale, rename_deleted
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Call
 from kubeproof.impl.apiserver.watch import Event as WatchEvent
 
@@ -27,35 +27,35 @@ Pending = tuple[tuple[Seen, ...], ...]
 """For each watch, the events that have happened but have not been observed."""
 
 
-def opened(path: str, start_query: str, server: int, now: float) -> Generator[Call, Any, Opened]:
+def open_watch(path: str, start_query: str, server: int, now: float) -> Generator[Call, Any, Opened]:
     """Open a watch on a path. `start_query` is the part of the query that says where it starts."""
     url = f"{path}{'&' if '?' in path else '?'}{WATCHED}&{start_query}"
     response: Opened = yield Call(API, Sent("GET", url, server=server, now=now))
     return response
 
 
-def announced(state: Program, paths: Sequence[str], change: Seen, lag: int | None, *, is_normalized: bool) -> Program | None:
+def enqueue_event(state: Program, paths: Sequence[str], change: Seen, lag: int | None, *, is_normalized: bool) -> Program | None:
     """Return a component's state with one more pending event, or None if that watch already has `lag` of them."""
     watch = paths.index(change.path)
     if len(state.pending[watch]) == lag:
         return None
     is_deletion = change.type == "DELETED"
     if is_normalized and not is_deletion:
-        state = outdated(state, change)
-    state = state._replace(pending=put(state.pending, watch, (*state.pending[watch], change)))
-    return gone(state, change) if is_normalized and is_deletion else state
+        state = mark_copies_stale(state, change)
+    state = state._replace(pending=replace_pending(state.pending, watch, (*state.pending[watch], change)))
+    return rename_deleted(state, change) if is_normalized and is_deletion else state
 
 
-def put(pending: Pending, watch: int, events: tuple[Seen, ...]) -> Pending:
+def replace_pending(pending: Pending, watch: int, events: tuple[Seen, ...]) -> Pending:
     """Replace the pending events of one watch."""
     return (*pending[:watch], events, *pending[watch + 1 :])
 
 
-def to_see(pending: Pending) -> Iterator[Event]:
+def generate_deliveries(pending: Pending) -> Iterator[Event]:
     """Return a delivery step for each watch that has a pending event."""
     return (Event(SEE, watch) for watch, events in enumerate(pending) if events)
 
 
-def watch_event(seen: Seen) -> WatchEvent:
+def decode_watch_event(seen: Seen) -> WatchEvent:
     """Convert a pending event to the form that an informer takes."""
     return WatchEvent(seen.type, json.loads(seen.text))

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen
 from kubeproof.conformance.systems.kubernetes.model.informers import SEE
-from kubeproof.conformance.systems.kubernetes.model.normalization import changed
+from kubeproof.conformance.systems.kubernetes.model.normalization import map_strings
 from kubeproof.conformance.systems.kubernetes.model.programs import Program, Work
 
 WORK = "sync", "schedule"
@@ -53,16 +53,16 @@ class LazyDelivery(Program):
             yield from self.program.events(state)
             return
         for changes in product(*[range(len(queue) + 1) for queue in state.pending]):
-            for event in self.program.events(self._after(state, changes)):
+            for event in self.program.events(self._deliver(state, changes)):
                 # Work may follow any deliveries. Other events need none, and a delivery is no longer a step of its own.
                 if event.name in WORK or (event.name != SEE and not any(changes)):
                     yield event._replace(argument=After(changes, event.argument))
 
-    def prepared(self, state: Any, event: Event) -> tuple[Any, Event]:
+    def prepare(self, state: Any, event: Event) -> tuple[Any, Event]:
         if not isinstance(event.argument, After):
             return state, event
         changes, argument = event.argument
-        return self._after(state, changes), event._replace(argument=argument)
+        return self._deliver(state, changes), event._replace(argument=argument)
 
     def do(self, state: Any, event: Event) -> Work:
         work = self.program.do(state, event)
@@ -81,19 +81,19 @@ class LazyDelivery(Program):
 
     def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
         noted = self.program.observe(state, change, can_wait=can_wait)
-        return changed(noted, self.simplified)  # type: ignore[no-any-return]
+        return map_strings(noted, self.simplified)  # type: ignore[no-any-return]
 
-    def after_delivery(self, state: Any, change: Seen) -> Hashable:
+    def deliver_oldest(self, state: Any, change: Seen) -> Hashable:
         changes = tuple([1 if path == change.path else 0 for path in self.paths])
-        return self._after(state, changes)  # type: ignore[no-any-return]
+        return self._deliver(state, changes)  # type: ignore[no-any-return]
 
-    def _after(self, state: Any, changes: tuple[int, ...]) -> Any:
+    def _deliver(self, state: Any, changes: tuple[int, ...]) -> Any:
         """Return the state after the given number of pending changes of each watch was delivered. The result is memoized."""
         if not any(changes):
             return state
         if (state, changes) not in self._seen:
             watch = next(at for at, count in enumerate(changes) if count)
-            before = self._after(state, (*changes[:watch], changes[watch] - 1, *changes[watch + 1 :]))
+            before = self._deliver(state, (*changes[:watch], changes[watch] - 1, *changes[watch + 1 :]))
             try:
                 next(self.program.do(before, Event(SEE, watch)))
             except StopIteration as end:

@@ -72,7 +72,7 @@ class Leases(Program):
 
     def do(self, state: tuple[Lock, ...], event: Event) -> Work:
         yield from ()  # A step must be a generator, even if it calls no other component.
-        return Done(_silenced(state, str(event.argument), str(event.argument)))
+        return Done(_stop_renewals(state, str(event.argument), str(event.argument)))
 
     def serve(self, state: tuple[Lock, ...], request: Ask) -> Done:
         lock = state[request.lock]
@@ -90,10 +90,10 @@ class Leases(Program):
 
     def observe(self, state: tuple[Lock, ...], change: str, *, can_wait: bool = True) -> tuple[Lock, ...]:  # noqa: ARG002
         """Note that the control-plane node with the identity `change` has crashed."""
-        return _silenced(state, change, ENDED)
+        return _stop_renewals(state, change, ENDED)
 
 
-def _silenced(state: tuple[Lock, ...], holder: str, new_identity: str) -> tuple[Lock, ...]:
+def _stop_renewals(state: tuple[Lock, ...], holder: str, new_identity: str) -> tuple[Lock, ...]:
     """Mark the Leases of a holder as no longer renewed, and rename that holder to `new_identity`."""
     locks = []
     for lock in state:
@@ -120,7 +120,7 @@ class Leading(Program):
     def paths(self) -> tuple[str, ...]:
         return self.program.paths
 
-    def acting(self, event: Event | None = None) -> Program:
+    def get_actor(self, event: Event | None = None) -> Program:
         return self if event and event.name in ("lead", "renew", "crash") else self.program
 
     def initial(self) -> Hashable:
@@ -135,16 +135,16 @@ class Leading(Program):
         if self.may_crash:
             yield Event("crash", costs="crashes")
 
-    def prepared(self, state: Any, event: Event) -> tuple[Any, Event]:
-        return self.program.prepared(state, event)
+    def prepare(self, state: Any, event: Event) -> tuple[Any, Event]:
+        return self.program.prepare(state, event)
 
     def do(self, state: Any, event: Event) -> Work:
         if event.name == "lead":
-            if (yield from acquired(self.identity, self.lock)):
+            if (yield from try_acquire(self.identity, self.lock)):
                 return (yield from self.program.do(state, event._replace(name="start")))
             return None
         if event.name == "renew":
-            return None if (yield from renewed(self.identity, self.lock)) else Done(self.initial())
+            return None if (yield from try_renew(self.identity, self.lock)) else Done(self.initial())
         if event.name == "crash":
             return Done(self.initial(), notifications=((LEASES, self.identity),))
         return (yield from self.program.do(state, event))
@@ -152,63 +152,63 @@ class Leading(Program):
     def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
         return self.program.observe(state, change, can_wait=can_wait)
 
-    def after_delivery(self, state: Any, change: Any) -> Hashable | None:
-        return self.program.after_delivery(state, change)
+    def deliver_oldest(self, state: Any, change: Any) -> Hashable | None:
+        return self.program.deliver_oldest(state, change)
 
 
-def acquired(identity: str, lock: int) -> Generator[Call, Any, bool]:
+def try_acquire(identity: str, lock: int) -> Generator[Call, Any, bool]:
     """Run an elector, and return whether it becomes leader. It fails if the current holder still renews the Lease."""
     elector = Elector(identity, OPTIONS)
-    state, outputs = _taken(elector, elector.initial(), Signal.START)
+    state, outputs = _take_step(elector, elector.initial(), Signal.START)
     is_silent = True
     for _ in range(2):  # The second attempt follows the expiry of the Lease that the first has observed.
-        while request := _request(outputs):
+        while request := _find_request(outputs):
             heard: Heard = yield Call(LEASES, Ask(lock, request))
             is_silent = heard.is_silent
-            state, outputs = _taken(elector, state, heard.answer)
-            if _called(outputs, CallbackKind.ON_STARTED_LEADING):
+            state, outputs = _take_step(elector, state, heard.answer)
+            if _has_callback(outputs, CallbackKind.ON_STARTED_LEADING):
                 return True
         if not is_silent:
             return False
-        state, _ = _taken(elector, state, Tick(OPTIONS.lease_duration + 1))
-        state, outputs = _taken(elector, state, Signal.RETRY)
+        state, _ = _take_step(elector, state, Tick(OPTIONS.lease_duration + 1))
+        state, outputs = _take_step(elector, state, Signal.RETRY)
     return False
 
 
-def renewed(identity: str, lock: int) -> Generator[Call, Any, bool]:
+def try_renew(identity: str, lock: int) -> Generator[Call, Any, bool]:
     """Let a leader renew its Lease, and return whether it succeeds. If another process holds it, retries would fail too."""
     elector = Elector(identity, OPTIONS)
-    state, outputs = _renewing(identity)
-    while request := _request(outputs):
+    state, outputs = _start_renewal(identity)
+    while request := _find_request(outputs):
         heard: Heard = yield Call(LEASES, Ask(lock, request))
-        state, outputs = _taken(elector, state, heard.answer)
+        state, outputs = _take_step(elector, state, heard.answer)
     return state.phase is Phase.RENEW_WAIT
 
 
 @cache
-def _renewing(identity: str) -> tuple[ElectorState, tuple[Output, ...]]:
+def _start_renewal(identity: str) -> tuple[ElectorState, tuple[Output, ...]]:
     """Return the state of an established leader, and the outputs with which it starts its next renewal."""
     elector = Elector(identity, OPTIONS)
     stored = LeaseState()
-    state, outputs = _taken(elector, elector.initial(), Signal.START)
-    while request := _request(outputs):
+    state, outputs = _take_step(elector, elector.initial(), Signal.START)
+    while request := _find_request(outputs):
         served = lease.step(stored, request)
         assert served is not None
         stored, (answer,) = served
-        state, outputs = _taken(elector, state, answer._replace(resource_version=OWN))
-    state, _ = _taken(elector, state, Tick(OPTIONS.retry_period))
-    return _taken(elector, state, Signal.RETRY)
+        state, outputs = _take_step(elector, state, answer._replace(resource_version=OWN))
+    state, _ = _take_step(elector, state, Tick(OPTIONS.retry_period))
+    return _take_step(elector, state, Signal.RETRY)
 
 
-def _taken(elector: Elector, state: ElectorState, event: Any) -> tuple[ElectorState, tuple[Output, ...]]:
+def _take_step(elector: Elector, state: ElectorState, event: Any) -> tuple[ElectorState, tuple[Output, ...]]:
     step = elector.step(state, event)
     assert step is not None, (state, event)
     return step
 
 
-def _request(outputs: tuple[Output, ...]) -> Request | None:
+def _find_request(outputs: tuple[Output, ...]) -> Request | None:
     return next((output for output in outputs if isinstance(output, Request)), None)
 
 
-def _called(outputs: tuple[Output, ...], kind: CallbackKind) -> bool:
+def _has_callback(outputs: tuple[Output, ...], kind: CallbackKind) -> bool:
     return any(isinstance(output, Callback) and output.kind is kind for output in outputs)

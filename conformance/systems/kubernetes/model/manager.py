@@ -20,13 +20,13 @@ from kubeproof.conformance.systems.kubernetes.model.informers import (
     SEE,
     START,
     Pending,
-    announced,
-    opened,
-    put,
-    to_see,
-    watch_event,
+    decode_watch_event,
+    enqueue_event,
+    generate_deliveries,
+    open_watch,
+    replace_pending,
 )
-from kubeproof.conformance.systems.kubernetes.model.normalization import aged
+from kubeproof.conformance.systems.kubernetes.model.normalization import age_versions
 from kubeproof.conformance.systems.kubernetes.model.programs import API, CLOCK, Call, Done, Program, Work
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
@@ -102,19 +102,19 @@ class Manager(Program):
     @property
     def controller_names(self) -> list[str]:
         """The names of its controllers."""
-        return [controller.name for controller in self._controllers(self.initial())]
+        return [controller.name for controller in self._build_controllers(self.initial())]
 
     @cached_property
     def watched(self) -> dict[str, Resource]:
         """The paths that it watches, with their collections."""
-        watches = [watch for controller in self._controllers(self.initial()) for watch in controller.watches]
+        watches = [watch for controller in self._build_controllers(self.initial()) for watch in controller.watches]
         return {watch.resource.everywhere + (f"?{watch.selector}" if watch.selector else ""): watch.resource for watch in watches}
 
     def events(self, state: Managing) -> Iterator[Event]:
         if state.workers is None:
             yield from (Event(START, server) for server in self.servers)
             return
-        yield from to_see(state.pending)
+        yield from generate_deliveries(state.pending)
         for index, worker in enumerate(state.workers.workers):
             waiting = [key for key, wait_s in worker.queue.waiting if self.has_clock or wait_s < SHORT_S or not worker.queue.due]
             for key in dict.fromkeys((*worker.queue.due, *sorted(waiting, key=repr))):
@@ -136,12 +136,12 @@ class Manager(Program):
         if event.name == SEE:
             first, *rest = state.pending[argument]
             if first.type == "ERROR":
-                return (yield from self._begun(state, argument, 0, now))
+                return (yield from self._relist(state, argument, 0, now))
             version = FIRST_VERSION - len(rest) if self.is_normalized else first.version
-            return self._seen(state, argument, News([watch_event(first)], version=version), tuple(rest))
+            return self._deliver(state, argument, News([decode_watch_event(first)], version=version), tuple(rest))
         if event.name == BREAK:
             watch, server = argument
-            return (yield from self._begun(state, watch, server, now))
+            return (yield from self._relist(state, watch, server, now))
         worker, key = argument
         return (yield from self._sync(state, worker, key, now))
 
@@ -149,58 +149,60 @@ class Manager(Program):
         if state.workers is None:
             return state
         if self.is_normalized:
-            state = state._replace(workers=aged(state.workers, self.watched[change.path]))
-        return announced(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
+            state = state._replace(workers=age_versions(state.workers, self.watched[change.path]))
+        return enqueue_event(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
 
-    def _version(self, new: Opened) -> int:
+    def _get_watch_version(self, new: Opened) -> int:
         """Return the version up to which a new watch has delivered everything."""
         return FIRST_VERSION - len(new.later) if self.is_normalized else new.version
 
-    def _controllers(self, state: Managing) -> Sequence[Controller]:
+    def _build_controllers(self, state: Managing) -> Sequence[Controller]:
         return self.controllers(self.outside.restore(state.outside))
 
     def _start(self, state: Managing, server: int, now: float) -> Work:
-        workers = Workers(self._controllers(state), self.bugs, release=self.release)
+        workers = Workers(self._build_controllers(state), self.bugs, release=self.release)
         pending = []
         for path, resource in self.watched.items():
-            new = yield from opened(path, at_the_start(self.bugs), server, now)
-            workers.observe(resource, News([*map(watch_event, new.first)], True, self._version(new)), now)
+            new = yield from open_watch(path, at_the_start(self.bugs), server, now)
+            workers.observe(resource, News([*map(decode_watch_event, new.first)], True, self._get_watch_version(new)), now)
             pending.append(new.later)
-        return Done(state._replace(workers=self._exported(workers), pending=tuple(pending)))
+        return Done(state._replace(workers=self._export_workers(workers), pending=tuple(pending)))
 
-    def _begun(self, state: Managing, watch: int, server: int, now: float) -> Work:
+    def _relist(self, state: Managing, watch: int, server: int, now: float) -> Work:
         """Reopen a broken watch, and replace the cache with what it lists."""
-        new = yield from opened(self.paths[watch], after_a_break(self.bugs), server, now)
-        return self._seen(state, watch, News([*map(watch_event, new.first)], True, self._version(new)), new.later)
+        new = yield from open_watch(self.paths[watch], after_a_break(self.bugs), server, now)
+        return self._deliver(
+            state, watch, News([*map(decode_watch_event, new.first)], True, self._get_watch_version(new)), new.later
+        )
 
-    def _seen(self, state: Managing, watch: int, news: News, later: tuple[Seen, ...]) -> Done:
+    def _deliver(self, state: Managing, watch: int, news: News, later: tuple[Seen, ...]) -> Done:
         """Pass events to the informer of one watch. The `later` ones remain pending."""
-        workers = self._restored(state, self._controllers(state))
+        workers = self._restore_workers(state, self._build_controllers(state))
         workers.observe([*self.watched.values()][watch], news, api.START)
-        return Done(state._replace(workers=self._exported(workers), pending=put(state.pending, watch, later)))
+        return Done(state._replace(workers=self._export_workers(workers), pending=replace_pending(state.pending, watch, later)))
 
     def _sync(self, state: Managing, number: int, key: Hashable, now: float) -> Work:
         outside = self.outside.restore((yield Call(self.kept_by, None)) if self.kept_by else state.outside)
-        workers = self._restored(state, self.controllers(outside))
+        workers = self._restore_workers(state, self.controllers(outside))
         due_at = next(due_at for worker, queued_key, due_at in workers.tasks() if (worker, queued_key) == (number, key))
         if due_at is not None and due_at > now:
             if self.has_clock and due_at > now + SHORT_S:
                 return None
             now = now if due_at < now + SHORT_S else due_at
-        yield from answered(workers.work_on(number, key, now, self.agent), now)
+        yield from forward_requests(workers.work_on(number, key, now, self.agent), now)
         after = self.outside.export(outside)
         if self.kept_by:
             yield Call(self.kept_by, after)
             after = state.outside
-        return Done(state._replace(workers=self._exported(workers), outside=after))
+        return Done(state._replace(workers=self._export_workers(workers), outside=after))
 
-    def _restored(self, state: Managing, controllers: Sequence[Controller]) -> Workers:
+    def _restore_workers(self, state: Managing, controllers: Sequence[Controller]) -> Workers:
         assert state.workers is not None
         workers = Workers(controllers, self.bugs, release=self.release)
         workers.restore(state.workers, api.START)
         return workers
 
-    def _exported(self, workers: Workers) -> WorkersState:
+    def _export_workers(self, workers: Workers) -> WorkersState:
         """Return the workers' canonical state. It omits the order of due keys, failure counts, and writes already observed."""
         state = workers.export(api.START)
         canonical = []
@@ -218,7 +220,7 @@ class Manager(Program):
         return state._replace(workers=tuple(canonical))
 
 
-def answered(work: Requests, now: float) -> Work:
+def forward_requests(work: Requests, now: float) -> Work:
     """Forward each request of a component to the API server, and pass the response back."""
     response: Response | None = None
     while True:
@@ -226,5 +228,5 @@ def answered(work: Requests, now: float) -> Work:
             request = next(work) if response is None else work.send(response)
         except StopIteration:
             return None
-        got: Got = yield Call(API, Sent.of(request, now=now), is_write=request.method != "GET")
+        got: Got = yield Call(API, Sent.from_request(request, now=now), is_write=request.method != "GET")
         response = Response(got.code, got.body)

@@ -17,7 +17,7 @@ from kubeproof.conformance.explore.system import Model, Property, Recoverable
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import REPEATED, RESTORES, Api, Got, Opened, Seen, Sent, Stored, View
-from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Promise
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, ClusterProperty
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.leadership import Lock
@@ -72,7 +72,7 @@ def model(
     require_known("bugs", bugs, KNOWN_BUGS)
     injected = Bugs(bugs, fixes, release)
     faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
-    definition = _with_faults(cluster, CLUSTERS[cluster](injected), {name: count for name, count in faults.items() if count})
+    definition = _add_faults(cluster, CLUSTERS[cluster](injected), {name: count for name, count in faults.items() if count})
     if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in definition.programs.values()):
         problem = f"expected 0 for {cluster}: machines and clouds change at the end of a step, even if a write is delayed"
         raise InvalidInput("size.late", None, problem)
@@ -80,7 +80,7 @@ def model(
     server = Api(
         definition.setup,
         watches,
-        injected.of(ServerBugs()),
+        injected.apply_to(ServerBugs()),
         definition.lagging,
         history=definition.history,
         has_repeated=REPEATED in definition.budgets,
@@ -102,49 +102,51 @@ def model(
         budgets=budgets,
         describe=describe,
         narrate=partial(narrate, system),
-        bounds={LAG: min([lag for each in definition.programs.values() for lag in _lags(each)], default=0)},
+        bounds={LAG: min([lag for each in definition.programs.values() for lag in _find_lag_bounds(each)], default=0)},
         set_by={"lost answers": "lost_answers"},
         not_guaranteed={definition.promise.id: f"kept here, but the release has the bug {without}"} if without else {},
-        **_promised(server, system.names, definition, tuple(name for name in budgets if name != "time")),
+        **_convert_property(server, system.names, definition, tuple(name for name in budgets if name != "time")),
     )
 
 
-def _lags(program: Any) -> list[int]:
+def _find_lag_bounds(program: Any) -> list[int]:
     """Return the bound on the informer lag of a component, which may be wrapped. The list is empty if it has no informers."""
     if isinstance(program, Manager | SchedulerProgram):
         return [program.lag]
-    return _lags(program.program) if hasattr(program, "program") else []
+    return _find_lag_bounds(program.program) if hasattr(program, "program") else []
 
 
-def _with_faults(name: str, cluster: Cluster, faults: Mapping[str, int]) -> Cluster:
+def _add_faults(name: str, cluster: Cluster, faults: Mapping[str, int]) -> Cluster:
     """Enable these faults in all components that support them. A fault that none supports is invalid input."""
     for fault in faults:
-        if not any(_switch(fault) in _fields(program) for program in cluster.programs.values()):
-            raise InvalidInput(f"size.{_switch(fault)}", None, f"expected 0 for {name}: this happens to none of its components")
-    programs = {name: _faulty(program, faults) for name, program in cluster.programs.items()}
+        if not any(_name_switch(fault) in _list_field_names(program) for program in cluster.programs.values()):
+            raise InvalidInput(
+                f"size.{_name_switch(fault)}", None, f"expected 0 for {name}: this happens to none of its components"
+            )
+    programs = {name: _enable_faults(program, faults) for name, program in cluster.programs.items()}
     return cluster._replace(programs=programs, budgets={**cluster.budgets, **faults})
 
 
-def _switch(fault: str) -> str:
+def _name_switch(fault: str) -> str:
     return fault.replace(" ", "_")
 
 
-def _fields(program: Program) -> set[str]:
+def _list_field_names(program: Program) -> set[str]:
     if isinstance(program, LazyDelivery):
-        return _fields(program.program)
+        return _list_field_names(program.program)
     return {field.name for field in fields(program)} if is_dataclass(program) else set()
 
 
-def _faulty(program: Program, faults: Iterable[str]) -> Program:
+def _enable_faults(program: Program, faults: Iterable[str]) -> Program:
     if isinstance(program, LazyDelivery):
-        return replace(program, program=_faulty(program.program, faults))
-    switches = {*map(_switch, faults)} & _fields(program)
+        return replace(program, program=_enable_faults(program.program, faults))
+    switches = {*map(_name_switch, faults)} & _list_field_names(program)
     return replace(program, **dict.fromkeys(switches, True)) if switches else program  # type: ignore[type-var]
 
 
-def _promised(server: Api, names: Sequence[str], cluster: Cluster, faults: tuple[str, ...]) -> dict[str, Any]:
+def _convert_property(server: Api, names: Sequence[str], cluster: Cluster, faults: tuple[str, ...]) -> dict[str, Any]:
     """Return the cluster's property as a keyword argument of `Model`."""
-    promise: Promise = cluster.promise
+    promise: ClusterProperty = cluster.promise
 
     def holds(*states: Any) -> bool:
         before: list[Any] = [state.before if isinstance(state, Suspended) else state for state in states]
@@ -177,7 +179,7 @@ def describe(value: Any) -> str:
     """Summarize a state or a message in a few words."""
     match value:
         case Stored():
-            written = ", ".join(_change(*change) for change in value.log[-1]) if value.log else "nothing"
+            written = ", ".join(_describe_change(*change) for change in value.log[-1]) if value.log else "nothing"
             return f"write {len(value.log)}: {written}"
         case Managing(workers=None):
             return "stopped"
@@ -199,7 +201,7 @@ def describe(value: Any) -> str:
     return str(value)
 
 
-def _change(key: str, data: str | None) -> str:
+def _describe_change(key: str, data: str | None) -> str:
     name = key.removeprefix("/registry/")
     if data is None:
         return f"{name} deleted"

@@ -15,7 +15,7 @@ from kubeproof.conformance.explore.system import Action, Event, Local, Message, 
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api, Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE, START
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LATELY, Answered, Asked, Programs, Suspended
+from kubeproof.conformance.systems.kubernetes.model.programs import API, DELAYED_SUFFIX, Answered, Asked, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause
 from kubeproof.impl.apiserver.messages import Response
@@ -48,40 +48,40 @@ def narrate(
     busy: Callable[[Suspended], str] = lambda _: "sends a request that is delayed",
 ) -> list[Narrated]:
     """Describe each step of a path. `busy` supplies the words for a component that stops between two requests."""
-    return [Narrated(system.names[action.component], _sentence(system, before, action, busy)) for before, action in path]
+    return [Narrated(system.names[action.component], _describe_step(system, before, action, busy)) for before, action in path]
 
 
-def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Suspended], str]) -> str:
+def _describe_step(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Suspended], str]) -> str:
     name = system.names[action.component]
     component, event, _ = action.taken[0]
     assert isinstance(event, Event)
     if event.name == "pause" and event.argument:
-        return f"{_actor(str(event.argument))} is paused, and its Lease expires"
-    actor = "a user" if isinstance(event.argument, Sent) else _actor(name)
-    observed = _observed(before[component], event)
-    writes = [*_writes(system, before, action)]
+        return f"{_name_actor(str(event.argument))} is paused, and its Lease expires"
+    actor = "a user" if isinstance(event.argument, Sent) else _name_actor(name)
+    observed = _describe_deliveries(before[component], event)
+    writes = [*_describe_writes(system, before, action)]
     if event.name == "restore":
-        return sentences.sentence("an administrator restores a backup, which", writes)
+        return sentences.compose_sentence("an administrator restores a backup, which", writes)
     final_state = next(local_step.step.state for local_step in reversed(action.taken) if local_step.component == component)
     clauses = [f"observes {observed}"] if observed else []
     if writes:
-        clauses.append(sentences.sentence("", writes).strip())
+        clauses.append(sentences.compose_sentence("", writes).strip())
     if isinstance(final_state, Suspended):
         clauses.append(busy(final_state))
     elif event.name == "request without an answer":
         clauses.append("gets no response")
     elif not writes and event.name != SEE:
-        clauses.append(_happening(event))
+        clauses.append(_describe_event(event))
     return f"{actor} {'; then '.join(clauses) or 'observes a change'}"
 
 
-def _actor(name: str) -> str:
+def _name_actor(name: str) -> str:
     kind, _, number = name.partition(" ")
     return f"{_ACTORS.get(kind, kind)}-{number}" if number.isdigit() else _ACTORS.get(name, name)
 
 
-def _happening(event: Event) -> str:
-    name = event.name.removesuffix(LATELY)
+def _describe_event(event: Event) -> str:
+    name = event.name.removesuffix(DELAYED_SUFFIX)
     argument = event.argument
     if name.startswith("cache sees a write") and isinstance(argument, tuple):
         return (
@@ -90,23 +90,23 @@ def _happening(event: Event) -> str:
     return _EVENTS.get(name, f"takes the step `{name}`, and writes nothing")
 
 
-def _observed(state: Any, event: Event) -> str:
+def _describe_deliveries(state: Any, event: Event) -> str:
     """Describe the watch events that a component observes in a step."""
     pending = getattr(state, "pending", ())
     if isinstance(event.argument, After):
         delivered = [change for queue, count in zip(pending, event.argument.changes, strict=True) for change in queue[:count]]
     else:
-        delivered = [pending[event.argument][0]] if event.name.removesuffix(LATELY) == SEE and pending else []
+        delivered = [pending[event.argument][0]] if event.name.removesuffix(DELAYED_SUFFIX) == SEE and pending else []
     nouns = {"ADDED": "the creation", "MODIFIED": "a change", "DELETED": "the deletion"}
-    return sentences.listed(
-        f"{nouns[delivery.type]} of {sentences.name_of(json.loads(delivery.text))}"
+    return sentences.join_with_and(
+        f"{nouns[delivery.type]} of {sentences.format_kind_and_name(json.loads(delivery.text))}"
         if delivery.type in nouns
         else "the end of a watch"
         for delivery in delivered
     )
 
 
-def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iterator[Clause]:
+def _describe_writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iterator[Clause]:
     """Yield every change of a stored object, every rejected write, and the reads of a step that has neither."""
     api_index = system.names.index(API)
     api = system.programs[api_index]
@@ -117,7 +117,7 @@ def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iter
     for component, cause, step in action.taken:
         if component != api_index or not isinstance(state, Stored) or not isinstance(step.state, Stored):
             continue
-        writes += _changes(api, state, step.state)
+        writes += _describe_changes(api, state, step.state)
         sent = cause.body.request if isinstance(cause, Message) and isinstance(cause.body, Asked) else None
         response = next((message.body.answer for message in step.sends if isinstance(message.body, Answered)), None)
         if isinstance(sent, Sent) and isinstance(response, Got):
@@ -126,27 +126,31 @@ def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iter
             elif sent.method == "GET":
                 reads.append(Clause("read", sent.url, f"(status {response.code})"))
             elif response.code >= 400 or step.state == state:
-                writes += filter(None, [sentences.of_request(sent.request(), Response(response.code, response.body))])
+                writes += filter(
+                    None, [sentences.describe_write_request(sent.to_request(), Response(response.code, response.body))]
+                )
         state = step.state
     yield from writes or reads
 
 
-def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Clause]:
+def _describe_changes(api: Api, before: Stored, after: Stored) -> Iterator[Clause]:
     """Yield the changes between two states, write by write where the state keeps them apart."""
     is_longer = not api.is_normalized and len(after.log) > len(before.log)
     logs = [after.log[:length] for length in range(len(before.log) + 1, len(after.log) + 1)] if is_longer else [after.log]
-    old = _objects(api, before.log)
+    old = _replay_log(api, before.log)
     for log in logs:
-        new = _objects(api, log)
+        new = _replay_log(api, log)
         for key in old | new:
             if old.get(key) != new.get(key):
                 old_object, new_object = (json.loads(text) if text else None for text in (old.get(key), new.get(key)))
                 is_object = "name" in (new_object or old_object or {}).get("metadata", {})
                 yield (
-                    sentences.of_change(old_object, new_object) if is_object else Clause("update", key.removeprefix("/registry/"))
+                    sentences.describe_object_change(old_object, new_object)
+                    if is_object
+                    else Clause("update", key.removeprefix("/registry/"))
                 )
         old = new
 
 
-def _objects(api: Api, log: Sequence[Sequence[tuple[str, str | None]]]) -> dict[str, str | None]:
+def _replay_log(api: Api, log: Sequence[Sequence[tuple[str, str | None]]]) -> dict[str, str | None]:
     return {**api.first, **{key: data for changes in log for key, data in changes}}

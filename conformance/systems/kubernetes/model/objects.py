@@ -20,51 +20,51 @@ TEMPLATE: Object = {"metadata": {"labels": LABELS}, "spec": {"containers": [{"na
 DEFAULT = "default"
 
 
-def new(resource: Resource, name: str, namespace: str = DEFAULT, server: int = 0, **fields: Any) -> Sent:
+def create_object(resource: Resource, name: str, namespace: str = DEFAULT, server: int = 0, **fields: Any) -> Sent:
     """Return the request that creates an object. The name is added to its `metadata`."""
     value = fields | {"metadata": {"name": name} | fields.get("metadata", {})}
     return send("POST", resource.path(namespace), value, server)
 
 
-ACCOUNT = new(SERVICE_ACCOUNTS, DEFAULT)
+ACCOUNT = create_object(SERVICE_ACCOUNTS, DEFAULT)
 """Creates the default ServiceAccount, without which pods are rejected."""
 
 
-def new_node(name: str, cpu: str = "1", **fields: Any) -> Sent:
+def create_node(name: str, cpu: str = "1", **fields: Any) -> Sent:
     """Return the request that creates a ready node, by default with capacity for one pod."""
     status = {"allocatable": {"cpu": cpu, "pods": "10"}, "conditions": READY}
-    return new(NODES, name, "", **{"status": status, **fields})
+    return create_object(NODES, name, "", **{"status": status, **fields})
 
 
-def new_pod(name: str, cpu: str = "1", metadata: Object | None = None, **spec: Any) -> Sent:
+def create_pod(name: str, cpu: str = "1", metadata: Object | None = None, **spec: Any) -> Sent:
     """Return the request that creates a pod, which by default needs one CPU and tolerates every taint."""
     container = {"name": "c", "image": "app", "resources": {"requests": {"cpu": cpu}}}
     spec = {"containers": [container], "tolerations": [{"operator": "Exists"}]} | spec
-    return new(PODS, name, metadata=metadata or {}, spec=spec)
+    return create_object(PODS, name, metadata=metadata or {}, spec=spec)
 
 
-def workload(resource: Resource, **spec: Any) -> Sent:
+def create_workload(resource: Resource, **spec: Any) -> Sent:
     """Return the request that creates the workload `web` with a minimal pod template."""
-    return new(resource, "web", spec={"selector": {"matchLabels": LABELS}, "template": TEMPLATE, **spec})
+    return create_object(resource, "web", spec={"selector": {"matchLabels": LABELS}, "template": TEMPLATE, **spec})
 
 
-def report(name: str, ready: str = "True") -> Sent:
+def report_running(name: str, ready: str = "True") -> Sent:
     """Return the status update with which a kubelet reports a running pod."""
     conditions = [{"type": "Ready", "status": ready}]
     status = {"phase": "Running", "podIP": "10.0.0.1", "podIPs": [{"ip": "10.0.0.1"}], "conditions": conditions}
     return send("PATCH", f"{PODS.path(DEFAULT, name)}/status", {"status": status})
 
 
-def names(objects: list[Object]) -> set[str]:
+def collect_names(objects: list[Object]) -> set[str]:
     """Return the names of objects."""
     return {value["metadata"]["name"] for value in objects}
 
 
-def keeps(kind: str, name: str, user: str = "user", requests: int = 0) -> Callable[[View, Mapping[str, Any]], bool]:
+def expect_object(kind: str, name: str, user: str = "user", requests: int = 0) -> Callable[[View, Mapping[str, Any]], bool]:
     """Return the condition that an object exists once a user has sent so many requests."""
-    return lambda view, states: len(states[user]) < requests or name in names(view.all(kind))
+    return lambda view, states: len(states[user]) < requests or name in collect_names(view.all(kind))
 
 
-def condition(value: Object, type_: str) -> str:
+def get_condition_status(value: Object, type_: str) -> str:
     """Return the status of a condition, or "" if it is absent."""
     return str(condition_of(value, type_).get("status", ""))

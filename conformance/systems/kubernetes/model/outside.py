@@ -2,7 +2,7 @@
 
 Containers keep running when the kubelet crashes, and a load balancer outlives the controller that created it. So this state is
 kept apart from the controllers' memory. `Machines` and `Clouds` convert between the mutable objects of `impl/` and the hashable
-values that the explorer needs. `Kept` shares such a value between several components.
+values that the explorer needs. `SharedOutside` shares such a value between several components.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class MachineState(NamedTuple):
     pods: tuple[NodePod, ...] = ()
     admitted: tuple[PodInfo, ...] = ()
 
-    def running(self, now: float) -> list[NodePod]:
+    def list_running(self, now: float) -> list[NodePod]:
         """Return the pods with running containers."""
         return [pod for pod in self.pods if pod.is_running(now)]
 
@@ -75,7 +75,7 @@ class Clouds(Outside):
 
 
 @dataclass(frozen=True)
-class Kept(Program):
+class SharedOutside(Program):
     """Holds external state that components share, such as the cloud of two controller managers.
 
     It is a register: the request None reads the state, and any other request replaces it.

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Generator, Hashable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.system import Event, Message, Step, budgets_of
+from kubeproof.conformance.explore.system import Event, Message, Step, list_budget_names
 
 API = "api"
 CLOCK = "clock"
@@ -56,7 +56,7 @@ class Program:
         """Return the initial state."""
         raise NotImplementedError
 
-    def acting(self, event: Event | None = None) -> Program:  # noqa: ARG002
+    def get_actor(self, event: Event | None = None) -> Program:  # noqa: ARG002
         """Return the component that handles an event, or a change. Replicas that return the same one share memoized steps."""
         return self
 
@@ -64,7 +64,7 @@ class Program:
         """Return the steps that the component can start by itself."""
         raise NotImplementedError
 
-    def prepared(self, state: Any, event: Event) -> tuple[Any, Event]:
+    def prepare(self, state: Any, event: Event) -> tuple[Any, Event]:
         """Return the state and the event to pass to `do`."""
         return state, event
 
@@ -83,7 +83,7 @@ class Program:
         """
         raise NotImplementedError
 
-    def after_delivery(self, state: Any, change: Any) -> Hashable | None:  # noqa: ARG002
+    def deliver_oldest(self, state: Any, change: Any) -> Hashable | None:  # noqa: ARG002
         """Return the state with a free slot for the change in its queue, or None if only a separate event frees one."""
         return None
 
@@ -122,8 +122,8 @@ class Suspended(NamedTuple):
     is_late: bool = False
 
 
-GO_ON = Event("go on")
-LATELY = ", late"
+RESUME = Event("go on")
+DELAYED_SUFFIX = ", late"
 """Ends the name of the variant of an event whose writes are delayed."""
 
 
@@ -149,40 +149,40 @@ class Programs:
     def events(self, component: int, state: Any) -> Iterator[Event]:
         """Yield the events of a component. In the middle of a step, it can only resume or crash."""
         if isinstance(state, Suspended):
-            yield GO_ON
+            yield RESUME
             yield from (event for event in self.programs[component].events(state.before) if event.name == "crash")
             return
         for event in self.programs[component].events(state):
             yield event
             if self._has_late_writes:
-                yield event._replace(name=event.name + LATELY, costs=(*budgets_of(event.costs), LATE))
+                yield event._replace(name=event.name + DELAYED_SUFFIX, costs=(*list_budget_names(event.costs), LATE))
 
     def step(self, component: int, state: Any, event: Event) -> Step | None:
         """Start a step, or resume a delayed one."""
-        if event == GO_ON:
-            return self._go_on(component, state, may_write=True)
+        if event == RESUME:
+            return self._resume(component, state, may_write=True)
         before = state.before if isinstance(state, Suspended) else state
-        is_late = event.name.endswith(LATELY)
-        event = event._replace(name=event.name.removesuffix(LATELY), costs=None)
-        return self._go_on(component, Suspended(*self.programs[component].prepared(before, event), is_late=is_late))
+        is_late = event.name.endswith(DELAYED_SUFFIX)
+        event = event._replace(name=event.name.removesuffix(DELAYED_SUFFIX), costs=None)
+        return self._resume(component, Suspended(*self.programs[component].prepare(before, event), is_late=is_late))
 
     def receive(self, component: int, state: Any, message: Message) -> Step | None:
         """Serve a request, resume a step with a response, or queue a notification."""
         body: Any = message.body
         if isinstance(body, Answered):
-            return self._go_on(component, state._replace(answers=(*state.answers, body)))
+            return self._resume(component, state._replace(answers=(*state.answers, body)))
         program = self.programs[component]
         if isinstance(body, Asked):
             done = program.serve(state, body.request)
             response = Message(int(body.caller), Answered(done.answer, done.state != state), synchronous=True)
-            return Step(done.state, (*self._notifications(done), response))
+            return Step(done.state, (*self._address_notifications(done), response))
         before = state.before if isinstance(state, Suspended) else state
         can_wait = not (isinstance(state, Suspended) and state.is_late)
-        key = id(program.acting()), before, body.change, can_wait, isinstance(state, Suspended)
+        key = id(program.get_actor()), before, body.change, can_wait, isinstance(state, Suspended)
         if key not in self._observed:
             queued = program.observe(before, body.change, can_wait=can_wait)
             is_full = queued is None
-            if is_full and not isinstance(state, Suspended) and (delivered := program.after_delivery(before, body.change)):
+            if is_full and not isinstance(state, Suspended) and (delivered := program.deliver_oldest(before, body.change)):
                 queued = program.observe(delivered, body.change)
             self._observed[key] = queued, is_full
         queued, is_full = self._observed[key]
@@ -190,11 +190,11 @@ class Programs:
             return Step(state, beyond=LAG)
         return Step(state._replace(before=queued) if isinstance(state, Suspended) else queued, labels=(LAG,) if is_full else ())
 
-    def _go_on(self, component: int, suspended: Suspended, *, may_write: bool = False) -> Step | None:
+    def _resume(self, component: int, suspended: Suspended, *, may_write: bool = False) -> Step | None:
         """Run a step up to its next call or its end. A delayed write is sent only with `may_write`."""
-        key = id(self.programs[component].acting(suspended.event)), suspended
+        key = id(self.programs[component].get_actor(suspended.event)), suspended
         if key not in self._done:
-            self._done[key] = _run(self.programs[component].do(suspended.before, suspended.event), suspended)
+            self._done[key] = _replay(self.programs[component].do(suspended.before, suspended.event), suspended)
         done, has_written = self._done[key]
         if isinstance(done, Call):
             if done.is_write and suspended.is_late and not may_write:
@@ -205,13 +205,13 @@ class Programs:
             if not has_written:
                 return None
             done = Done(suspended.before)  # Disabling the step now would undo what it has written.
-        return Step(done.state, self._notifications(done))
+        return Step(done.state, self._address_notifications(done))
 
-    def _notifications(self, done: Done) -> tuple[Message, ...]:
+    def _address_notifications(self, done: Done) -> tuple[Message, ...]:
         return tuple([Message(self.names.index(to), Notification(change), synchronous=True) for to, change in done.notifications])
 
 
-def _run(work: Work, suspended: Suspended) -> tuple[Call | Done | None, bool]:
+def _replay(work: Work, suspended: Suspended) -> tuple[Call | Done | None, bool]:
     """Replay a step with the recorded responses. Return its next call or its result, and whether it has changed anything.
 
     A delayed write always counts as a change, since other components have run after the step started.

@@ -19,11 +19,11 @@ from kubeproof.conformance.systems.kubernetes.model.informers import (
     BREAK,
     START,
     Pending,
-    announced,
-    opened,
-    put,
-    to_see,
-    watch_event,
+    decode_watch_event,
+    enqueue_event,
+    generate_deliveries,
+    open_watch,
+    replace_pending,
 )
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
 from kubeproof.impl.apiserver.messages import Response
@@ -81,7 +81,7 @@ class SchedulerProgram(Program):
         if not isinstance(state, Scheduling):
             yield Event(START)
             return
-        yield from to_see(state.pending)
+        yield from generate_deliveries(state.pending)
         if state.scheduler.queue.active or state.scheduler.queue.backoff:
             yield from (Event("schedule", choice) for choice in range(self.choices))
         if state.calls:
@@ -110,16 +110,16 @@ class SchedulerProgram(Program):
             case "see":
                 assert isinstance(argument, int)
                 first, *rest = pending[argument]
-                kind, value = watch_event(first)
+                kind, value = decode_watch_event(first)
                 new_calls = scheduler.observe([*self.watched][argument], value, now, is_deleted=kind == "DELETED")
-                pending = put(pending, argument, tuple(rest))
+                pending = replace_pending(pending, argument, tuple(rest))
             case "watch breaks":
                 assert isinstance(argument, int)
-                watch = yield from opened(self.paths[argument], NEWEST_STATE, 0, now)
+                watch = yield from open_watch(self.paths[argument], NEWEST_STATE, 0, now)
                 new_calls = scheduler.replace(
-                    [*self.watched][argument], [watch_event(listed).object for listed in watch.first], now
+                    [*self.watched][argument], [decode_watch_event(listed).object for listed in watch.first], now
                 )
-                pending = put(pending, argument, watch.later)
+                pending = replace_pending(pending, argument, watch.later)
             case "schedule":
                 cycle_calls = scheduler.schedule(now, lambda best: sorted(best)[min(int(str(argument)), len(best) - 1)])
                 if cycle_calls is None:
@@ -136,36 +136,36 @@ class SchedulerProgram(Program):
                 new_calls = scheduler.receive(number, response, now)
         while new_calls and not self.waits:
             number, request = new_calls.pop(0)
-            got = yield Call(API, Sent.of(request), is_write=request.method != "GET")
+            got = yield Call(API, Sent.from_request(request), is_write=request.method != "GET")
             new_calls += scheduler.receive(number, Response(got.code, got.body), now)
-        after = Scheduling(_simple(scheduler.export(now)), (*calls, *_sent(new_calls)), pending)
+        after = Scheduling(_canonicalize(scheduler.export(now)), (*calls, *_freeze_calls(new_calls)), pending)
         return None if after == state else Done(after)
 
     def observe(self, state: Scheduling | str, change: Seen, *, can_wait: bool = True) -> Hashable | None:
         if not isinstance(state, Scheduling):
             return state
-        return announced(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
+        return enqueue_event(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
 
     def _start(self) -> Work:
         scheduler = Scheduler(self.configuration, self.bugs)
         pending = []
         calls: list[SchedulerCall] = []
         for kind, path in self.watched.items():
-            watch = yield from opened(path, NEWEST_STATE, 0, api.START)
-            calls += scheduler.replace(kind, [watch_event(listed).object for listed in watch.first], api.START)
+            watch = yield from open_watch(path, NEWEST_STATE, 0, api.START)
+            calls += scheduler.replace(kind, [decode_watch_event(listed).object for listed in watch.first], api.START)
             pending.append(watch.later)
-        return Done(Scheduling(_simple(scheduler.export(api.START)), tuple(_sent(calls)), tuple(pending)))
+        return Done(Scheduling(_canonicalize(scheduler.export(api.START)), tuple(_freeze_calls(calls)), tuple(pending)))
 
 
-def _sent(calls: list[SchedulerCall]) -> Iterator[tuple[int, Sent]]:
-    return ((number, Sent.of(request)) for number, request in calls)
+def _freeze_calls(calls: list[SchedulerCall]) -> Iterator[tuple[int, Sent]]:
+    return ((number, Sent.from_request(request)) for number, request in calls)
 
 
-def _simple(state: SchedulerState) -> SchedulerState:
+def _canonicalize(state: SchedulerState) -> SchedulerState:
     """Drop from a state how long and how often pods have waited, which cannot matter in a model without a clock."""
 
-    def simple(queued: QueuedPod) -> QueuedPod:
+    def reset_history(queued: QueuedPod) -> QueuedPod:
         return queued._replace(since=0, rejections=min(queued.rejections, 1), errors=min(queued.errors, 1))
 
-    queues = [tuple([simple(pod) for pod in queue]) for queue in state.queue]
+    queues = [tuple([reset_history(pod) for pod in queue]) for queue in state.queue]
     return state._replace(queue=type(state.queue)(*queues))

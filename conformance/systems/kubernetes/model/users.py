@@ -85,6 +85,6 @@ class Clock(Program):
         return Done(state, state)
 
 
-def codes(state: Any) -> list[int]:
+def list_status_codes(state: Any) -> list[int]:
     """Return the status codes of the responses that a user has received."""
     return [response.code for response in state]

@@ -63,13 +63,13 @@ class Placeholders(dict[Hashable, int]):
     too, but a short password can be guessed from it.
     """
 
-    def number(self, value: Hashable) -> int:
+    def assign_number(self, value: Hashable) -> int:
         """Return the number of a value, and assign the next one if the value is new."""
         return self.setdefault(value, len(self) + 1)
 
     def replace(self, value: Hashable) -> str:
         """Return the placeholder of a value."""
-        return f"<hidden {self.number(value)}>"
+        return f"<hidden {self.assign_number(value)}>"
 
 
 class Concealer:

@@ -134,7 +134,7 @@ def is_available(pod: Object | None, workload: Object, now: float) -> bool:
     if not least_s:
         return is_healthy(pod)
     since = condition(pod, "Ready").get("lastTransitionTime")
-    return is_healthy(pod) and since is not None and seconds(since) + least_s <= now
+    return is_healthy(pod) and since is not None and parse_epoch_seconds(since) + least_s <= now
 
 
 def image(pod: Object) -> str:
@@ -147,14 +147,14 @@ def is_sidecar(container: Object) -> bool:
     return container.get("restartPolicy") == "Always"
 
 
-def template_of(workload: Object) -> tuple[object, ...]:
+def make_template_key(workload: Object) -> tuple[object, ...]:
     """Return a value for comparing the pod templates of workloads. It ignores the hash label that a Deployment adds."""
     template = at(workload, "spec", "template")
     own_labels = {key: value for key, value in labels(template).items() if key != "pod-template-hash"}
     return own_labels, at(template, "metadata", "annotations") or {}, at(template, "spec")
 
 
-def claims(pod: Object) -> list[str]:
+def list_claim_names(pod: Object) -> list[str]:
     """Return the names of the claims that a pod uses."""
     volumes = items(pod, "spec", "volumes")
     ephemeral = [f"{name(pod)}-{volume['name']}" for volume in volumes if "ephemeral" in volume]
@@ -162,7 +162,7 @@ def claims(pod: Object) -> list[str]:
 
 
 @lru_cache(maxsize=4096)
-def amount(quantity: str | float | None) -> Fraction:
+def parse_amount(quantity: str | float | None) -> Fraction:
     """Return the value of a quantity such as 500m, 1.5Gi or 1e3. An absent one is 0. Raises ValidationError."""
     found = _QUANTITY.fullmatch(str(quantity or 0))
     if found is None:
@@ -171,7 +171,7 @@ def amount(quantity: str | float | None) -> Fraction:
 
 
 @lru_cache(maxsize=4096)
-def pods_of(limit: int | str, total: int, *, rounds_up: bool) -> int:
+def resolve_pod_limit(limit: int | str, total: int, *, rounds_up: bool) -> int:
     """Return the number of pods that a limit allows, which may be a percentage of a total."""
     if isinstance(limit, int):
         return limit
@@ -180,7 +180,7 @@ def pods_of(limit: int | str, total: int, *, rounds_up: bool) -> int:
 
 
 @lru_cache(maxsize=4096)
-def seconds(timestamp: str) -> float:
+def parse_epoch_seconds(timestamp: str) -> float:
     """Return a time in seconds since 1970."""
     return datetime.fromisoformat(timestamp).timestamp()
 
@@ -202,10 +202,10 @@ def meets(requirement: Object, given: Mapping[str, str]) -> bool:
     values = items(requirement, "values")
     if operator in ("In", "NotIn"):
         return (value in values) == (operator == "In")
-    return len(values) == 1 and _compares(value, operator, values[0])
+    return len(values) == 1 and _meets_bound(value, operator, values[0])
 
 
-def _compares(value: str | None, operator: str, bound: str | None) -> bool:
+def _meets_bound(value: str | None, operator: str, bound: str | None) -> bool:
     """Whether a value is greater ("Gt") or less ("Lt") than a bound. This is false unless both are integers."""
     try:
         difference = int(value or "") - int(bound or "")
@@ -214,7 +214,7 @@ def _compares(value: str | None, operator: str, bound: str | None) -> bool:
     return difference > 0 if operator == "Gt" else difference < 0
 
 
-def is_among(node: Object, selector: Object | None) -> bool:
+def matches_node_terms(node: Object, selector: Object | None) -> bool:
     """Whether a term of a node selector matches a node. An absent selector matches all nodes, and an empty term none."""
     if selector is None:
         return True
@@ -229,10 +229,10 @@ def is_among(node: Object, selector: Object | None) -> bool:
 def selects_node(pod: Object, node: Object) -> bool:
     """Whether the node selector and the required node affinity of a pod or a template match a node."""
     has_labels = selects({"matchLabels": at(pod, "spec", "nodeSelector")}, labels(node))
-    return has_labels and is_among(node, at(pod, "spec", "affinity", "nodeAffinity", REQUIRED))
+    return has_labels and matches_node_terms(node, at(pod, "spec", "affinity", "nodeAffinity", REQUIRED))
 
 
-def tolerations(pod: Object, taint: Object) -> list[Object]:
+def find_tolerations(pod: Object, taint: Object) -> list[Object]:
     """Return the tolerations of a pod or a template that match a taint."""
     return [toleration for toleration in items(pod, "spec", "tolerations") if _tolerates(toleration, taint)]
 
@@ -242,7 +242,7 @@ def _tolerates(toleration: Object, taint: Object) -> bool:
         return False
     operator = toleration.get("operator")
     if operator in ("Gt", "Lt"):
-        return _compares(taint.get("value"), operator, toleration.get("value"))
+        return _meets_bound(taint.get("value"), operator, toleration.get("value"))
     return operator == "Exists" or (toleration.get("value") or "") == (taint.get("value") or "")
 
 

@@ -2,8 +2,8 @@
 
 A rule cannot just compare a write with the current state, because a controller acts on an informer cache that may be stale.
 Creating a fourth pod for three replicas is legal if the cache showed only two. So `History` keeps a window of past states, and
-most rules accept a write if any `recent` state justifies it. Where a controller must first read from the API server, they
-accept only the `fresh` states: those since the first request of its current sync.
+most rules accept a write if any `iter_recent_states` state justifies it. Where a controller must first read from the API
+server, they accept only the `iter_fresh_states` states: those since the first request of its current sync.
 
 Scripts, simulations, logs and operator tests all feed their writes into this one class.
 """
@@ -17,7 +17,7 @@ from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, name, taints, uid
-from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, chain_of
+from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, iter_version_chain
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 
 if TYPE_CHECKING:
@@ -84,7 +84,7 @@ class History:
         if write.new is None:
             self.tainted_at.pop(node, None)
         elif write.old and taints(write.new, "NoExecute"):
-            cached = self._cached(self.store.latest["nodes"].get(("", node)))
+            cached = self._iter_cached(self.store.latest["nodes"].get(("", node)))
             if not any(taints(value, "NoExecute") for value in (write.old, *[version.write.new for version in cached])):
                 self.tainted_at[node] = write.time
 
@@ -104,7 +104,7 @@ class History:
 
     # ---- states
 
-    def state(self, number: int) -> Objects:
+    def get_state(self, number: int) -> Objects:
         """Return the state after `number` writes, which must not have been discarded."""
         return Objects({}, self.store, number)
 
@@ -116,43 +116,43 @@ class History:
     @property
     def before(self) -> Objects:
         """The state before the latest write."""
-        return self.state(self.count - 1)
+        return self.get_state(self.count - 1)
 
     @property
     def oldest(self) -> Objects:
         """The oldest state that a cache may have."""
-        return self.state(self.observed)
+        return self.get_state(self.observed)
 
-    def recent(self, *kinds: str) -> Iterator[Objects]:
+    def iter_recent_states(self, *kinds: str) -> Iterator[Objects]:
         """Yield the states that a cache may have, from the present one back. With `kinds`, only those that differ in these."""
         yield self.objects
-        yield from self._states_since(self.observed, kinds)
+        yield from self._iter_states_since(self.observed, kinds)
 
-    def fresh(self, *kinds: str) -> Iterator[Objects]:
+    def iter_fresh_states(self, *kinds: str) -> Iterator[Objects]:
         """Yield the states that the actor of the latest write may have read from the API server, the latest first."""
         yield self.before
-        yield from (state for state in self._states_since(self.read, kinds) if state.number < self.count - 1)
+        yield from (state for state in self._iter_states_since(self.read, kinds) if state.number < self.count - 1)
 
-    def _states_since(self, number: int, kinds: tuple[str, ...]) -> Iterator[Objects]:
+    def _iter_states_since(self, number: int, kinds: tuple[str, ...]) -> Iterator[Objects]:
         for version in reversed(self._versions):
             if version.number <= number:
                 return
             if not kinds or version.write.kind in kinds:
-                yield self.state(version.number - 1)
+                yield self.get_state(version.number - 1)
 
     # ---- versions and writes
 
-    def versions(self, kind: str, its_uid: str) -> list[Object]:
+    def list_cached_versions(self, kind: str, its_uid: str) -> list[Object]:
         """Return the versions of an object that a cache may have, the oldest first."""
         key = self.store.keys.get((kind, its_uid))
         if key is None:
             self.store.require(kind)
             return []
         self.store.require_object(kind, key)
-        values = [version.write.new for version in self._cached(self.store.latest[kind][key])]
+        values = [version.write.new for version in self._iter_cached(self.store.latest[kind][key])]
         return [value for value in reversed(values) if value and uid(value) == its_uid]
 
-    def is_of_slow_pass(self, write: Write) -> bool:
+    def is_from_slow_sync(self, write: Write) -> bool:
         """Whether a workload's controller may have based the latest write on a state that has been discarded.
 
         A sync that creates or deletes hundreds of pods outlasts any assumed informer lag. Its end is recognized by its last
@@ -164,24 +164,24 @@ class History:
         owner = uid(write.value) if write.kind == kind else controller(write.value)
         if (kind, owner) not in self.store.keys:
             return False
-        generation = at(self.oldest.with_uid(kind, owner), "metadata", "generation") or 0
-        return (at(self.before.with_uid(kind, owner), "status", "observedGeneration") or 0) < generation
+        generation = at(self.oldest.get_by_uid(kind, owner), "metadata", "generation") or 0
+        return (at(self.before.get_by_uid(kind, owner), "status", "observedGeneration") or 0) < generation
 
     def count_pods(self, owner: str, *, only_ready: bool = False) -> int:
         """Return how many active pods an owner controls at present, without reading them."""
         self.store.require("pods", OF, owner)
         return self.store.active[owner, True] + (0 if only_ready else self.store.active[owner, False])
 
-    def recent_controlled(
+    def iter_recent_controlled(
         self, kind: str, owner: str, is_observed: Callable[[Write], bool] | None = None
     ) -> Iterator[list[Object]]:
         """Yield the objects that an owner controls, once for each state that a cache may have had before the latest write.
 
         This undoes the writes one by one, the latest first. It stops at a write that the cache must contain (`is_observed`).
         """
-        values = {uid(value): value for value in self.before.controlled(kind, owner)}
+        values = {uid(value): value for value in self.before.list_controlled(kind, owner)}
         yield [*values.values()]
-        for write in reversed(self.recent_writes(kind, owner)):
+        for write in reversed(self.list_recent_writes(kind, owner)):
             if write is self._versions[-1].write:
                 continue
             if is_observed and is_observed(write):
@@ -191,15 +191,15 @@ class History:
                 values[uid(write.old)] = write.old
             yield [*values.values()]
 
-    def controlled_versions(self, kind: str, owner: str) -> list[Object]:
+    def list_controlled_versions(self, kind: str, owner: str) -> list[Object]:
         """Return each version that a cache may have of the objects that an owner controls."""
-        values = [version.write.new for version in self._of_dependents(kind, owner)]
+        values = [version.write.new for version in self._list_dependent_versions(kind, owner)]
         return [value for value in values if value and controller(value) == owner]
 
-    def recent_writes(self, kind: str, owner: str = "") -> list[Write]:
+    def list_recent_writes(self, kind: str, owner: str = "") -> list[Write]:
         """Return the writes of a kind that a cache may lack, in their order. With an `owner`, only those of its dependents."""
         if owner:
-            versions = sorted(self._of_dependents(kind, owner), key=lambda version: version.number)
+            versions = sorted(self._list_dependent_versions(kind, owner), key=lambda version: version.number)
             writes = [version.write for version in versions if version.number > self.observed]
             return [write for write in writes if owner in (controller(write.old), controller(write.new))]
         self.store.require(kind)
@@ -212,14 +212,14 @@ class History:
             raise Unrecorded("writes")
         return [version.write for version in self._versions]
 
-    def _of_dependents(self, kind: str, owner: str) -> list[Version]:
+    def _list_dependent_versions(self, kind: str, owner: str) -> list[Version]:
         self.store.require(kind, OF, owner)
         latest: Mapping[Any, Version] = self.store.latest[kind]
-        return [version for key in self.store.index.get((kind, OF, owner), ()) for version in self._cached(latest[key])]
+        return [version for key in self.store.index.get((kind, OF, owner), ()) for version in self._iter_cached(latest[key])]
 
-    def _cached(self, latest: Version | None) -> Iterator[Version]:
+    def _iter_cached(self, latest: Version | None) -> Iterator[Version]:
         """Yield the versions of an object, from the latest back to the one that all caches have observed."""
-        for version in chain_of(latest):
+        for version in iter_version_chain(latest):
             yield version
             if version.number <= self.observed:
                 return

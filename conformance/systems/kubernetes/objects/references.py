@@ -22,6 +22,6 @@ class Ref(NamedTuple):
         return f"{self.kind} {self.name}"
 
 
-def ref_of(value: Json) -> Ref:
+def make_ref(value: Json) -> Ref:
     """Return the reference to an object."""
     return Ref(value["kind"], value["metadata"].get("namespace", ""), value["metadata"]["name"])

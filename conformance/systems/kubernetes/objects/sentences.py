@@ -1,8 +1,8 @@
 """Describes API writes in English, for the steps of counterexamples and reports.
 
-A reader wants "the scheduler binds pod web-1 to node-2", not an HTTP request or two versions of an object. `of_request` and
-`of_change` turn these into a `Clause`. They use Kubernetes' own verb where there is one (bind, scale, cordon, adopt), and
-otherwise list the changed fields. `sentence` joins the clauses of one step.
+A reader wants "the scheduler binds pod web-1 to node-2", not an HTTP request or two versions of an object.
+`describe_write_request` and `describe_object_change` turn these into a `Clause`. They use Kubernetes' own verb where there is
+one (bind, scale, cordon, adopt), and otherwise list the changed fields. `compose_sentence` joins the clauses of one step.
 """
 
 from __future__ import annotations
@@ -40,23 +40,23 @@ class Clause(NamedTuple):
     rejection: str = ""
 
 
-def sentence(actor: str, writes: Iterable[Clause]) -> str:
+def compose_sentence(actor: str, writes: Iterable[Clause]) -> str:
     """Return what an actor has done in one step. Neighbouring writes that differ only in the name share their verb."""
     clauses = []
-    for (verb, noun, detail, rejection), alike in groupby(writes, _without_name):
+    for (verb, noun, detail, rejection), alike in groupby(writes, _omit_name):
         names = [*dict.fromkeys(write.object.rpartition(" ")[2] for write in alike)]
-        what = _words(_plural(noun) if noun and len(names) > 1 else noun, listed(names), detail)
-        clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{_plural(verb)} {what}")
+        what = _join_words(_pluralize(noun) if noun and len(names) > 1 else noun, join_with_and(names), detail)
+        clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{_pluralize(verb)} {what}")
     separator = "; " if any("," in clause for clause in clauses) else ", "
     return f"{actor} {separator.join(clauses) or 'writes nothing'}"
 
 
-def of_request(request: Request, response: Response | None = None, before: Object | None = None) -> Clause | None:
+def describe_write_request(request: Request, response: Response | None = None, before: Object | None = None) -> Clause | None:
     """Describe a request, or return None if it only reads. Given the object `before`, the clause says what has changed."""
     if request.method not in _VERBS:
         return None
-    sent = _decoded(request.body)
-    received = _mapping(response.body if response else None)
+    sent = _decode_body(request.body)
+    received = _coerce_to_mapping(response.body if response else None)
     is_rejected = response is not None and response.code >= 400
     stored = {} if is_rejected or received.get("kind") == "Status" else received
     resource, namespace = collection_of(request.path)
@@ -64,105 +64,110 @@ def of_request(request: Request, response: Response | None = None, before: Objec
     # The bodies of these subresources have a kind of their own, such as Eviction, so they do not tell the target's kind.
     subject = before or ({} if subresource in ("binding", "eviction", "scale", "token") else stored or sent)
     kind = (
-        _kinds().get(resource.everywhere) or (subject.get("kind") != "DeleteOptions" and subject.get("kind")) or resource.plural
+        _load_kinds().get(resource.everywhere)
+        or (subject.get("kind") != "DeleteOptions" and subject.get("kind"))
+        or resource.plural
     )
-    target = named(kind, name or _name(stored) or _name(sent), namespace)
+    target = format_object_name(kind, name or _get_name(stored) or _get_name(sent), namespace)
     if request.method == "DELETE" and not name:
-        clause = Clause("delete", f"all {_plural(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
+        clause = Clause("delete", f"all {_pluralize(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
     elif subresource == "binding":
-        clause = Clause("bind", target, f"to {_at(sent, 'target', 'name')}")
+        clause = Clause("bind", target, f"to {_get_field(sent, 'target', 'name')}")
     elif subresource == "eviction":
         clause = Clause("evict", target)
-    elif subresource == "scale" and (replicas := _at(stored or sent, "spec", "replicas")) is not None:
+    elif subresource == "scale" and (replicas := _get_field(stored or sent, "spec", "replicas")) is not None:
         clause = Clause("scale", target, f"to {replicas}")
     elif before and stored and request.method in ("PUT", "PATCH") and subresource != "scale":
-        clause = of_change(before, stored, kind)
+        clause = describe_object_change(before, stored, kind)
     else:
         clause = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
-    return clause._replace(rejection=_rejection(response)) if response and is_rejected else clause
+    return clause._replace(rejection=_explain_rejection(response)) if response and is_rejected else clause
 
 
-def of_change(before: Object | None, after: Object | None, kind: str = "") -> Clause:
+def describe_object_change(before: Object | None, after: Object | None, kind: str = "") -> Clause:
     """Describe the write that has turned `before` into `after`. None stands for an absent object."""
     value = after or before or {}
     kind = kind or value.get("kind", "object")
-    target = named(kind, _name(value), _at(value, "metadata", "namespace") or "")
+    target = format_object_name(kind, _get_name(value), _get_field(value, "metadata", "namespace") or "")
     if before is None:
         return Clause("create", target)
     if after is None:
-        return Clause("remove" if _at(before, "metadata", "deletionTimestamp") else "delete", target)
-    changes = [*_changes(before, after, "")]
-    for write, explained in _idioms(kind, target, before, after):
+        return Clause("remove" if _get_field(before, "metadata", "deletionTimestamp") else "delete", target)
+    changes = [*_diff(before, after, "")]
+    for write, explained in _find_idioms(kind, target, before, after):
         others = [change for change in changes if not change[0].startswith(explained)]
-        return write._replace(detail=_words(write.detail, _fields(others)))
+        return write._replace(detail=_join_words(write.detail, _format_changes(others)))
     if changes and all(path.partition(".")[0] == "status" for path, _, _ in changes):
         status_changes = [(path.removeprefix("status."), old, new) for path, old, new in changes]
-        return Clause("update", f"the status of {target}", _fields(status_changes))
-    return Clause("update", target, _fields(changes))
+        return Clause("update", f"the status of {target}", _format_changes(status_changes))
+    return Clause("update", target, _format_changes(changes))
 
 
-def named(kind: str, name: str, namespace: str = "") -> str:
+def format_object_name(kind: str, name: str, namespace: str = "") -> str:
     """Format a kind and a name as Kubernetes' documentation does: "pod web-1". The namespace `default` is omitted."""
     noun = "pod" if kind == "Pod" else kind
     return f"{noun} {name}" if namespace in ("", "default") else f"{noun} {namespace}/{name}"
 
 
-def name_of(value: Object) -> str:
+def format_kind_and_name(value: Object) -> str:
     """Return the kind and the name of an object."""
-    return named(value.get("kind", "object"), _name(value), _at(value, "metadata", "namespace") or "")
+    return format_object_name(value.get("kind", "object"), _get_name(value), _get_field(value, "metadata", "namespace") or "")
 
 
-def controller_of(kind: str) -> str:
+def name_controller(kind: str) -> str:
     """Return the controller that reconciles a kind, as the actor of a sentence."""
     return f"the {_CONTROLLERS.get(kind, kind)} controller"
 
 
-def numbered(sentences: Iterable[str]) -> list[str]:
+def number_sentences(sentences: Iterable[str]) -> list[str]:
     """Return the sentences with their numbers, which are aligned."""
     texts = list(sentences)
     return [f"{number:>{len(str(len(texts)))}}. {text}" for number, text in enumerate(texts, 1)]
 
 
-def counted(count: int, noun: str) -> str:
+def format_count(count: int, noun: str) -> str:
     """Return a number with its noun: "1 pod", "2 pods"."""
-    return f"{count:,} {noun if count == 1 else _plural(noun)}"
+    return f"{count:,} {noun if count == 1 else _pluralize(noun)}"
 
 
-def listed(texts: Iterable[str]) -> str:
+def join_with_and(texts: Iterable[str]) -> str:
     """Return an enumeration: "a, b and c"."""
     *first, last = [*texts] or [""]
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[tuple[Clause, tuple[str, ...]]]:
+def _find_idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield the updates for which Kubernetes has a verb, each with the fields that this verb explains."""
 
-    def both(*path: str) -> tuple[Any, Any]:
-        return _at(before, *path), _at(after, *path)
+    def get_both(*path: str) -> tuple[Any, Any]:
+        return _get_field(before, *path), _get_field(after, *path)
 
-    old, new = both("metadata", "deletionTimestamp")
+    old, new = get_both("metadata", "deletionTimestamp")
     if new and not old:
         yield Clause("delete", target), ("metadata.deletion", "status")
-    old, new = both("spec", "nodeName")
+    old, new = get_both("spec", "nodeName")
     if kind == "Pod" and new and not old:
         yield Clause("bind", target, f"to {new}"), ("spec.nodeName", "status")
-    old, new = both("spec", "replicas")
+    old, new = get_both("spec", "replicas")
     if old != new and None not in (old, new):
         yield Clause("scale", target, f"from {old} to {new}"), ("spec.replicas", "metadata.annotations.deployment.kubernetes.io")
-    old, new = both("spec", "unschedulable")
+    old, new = get_both("spec", "unschedulable")
     if kind == "Node" and bool(old) != bool(new):
         yield Clause("cordon" if new else "uncordon", target), ("spec.unschedulable",)
-    old, new = (_taints(before), _taints(after)) if kind == "Node" else ([], [])
-    yield from _set_idioms(old, new, Clause("taint", target, "with {}"), Clause("untaint", target, "({})"), "spec.taints")
-    old, new = (finalizers or [] for finalizers in both("metadata", "finalizers"))
+    old, new = (_format_taints(before), _format_taints(after)) if kind == "Node" else ([], [])
+    yield from _find_list_idioms(old, new, Clause("taint", target, "with {}"), Clause("untaint", target, "({})"), "spec.taints")
+    old, new = (finalizers or [] for finalizers in get_both("metadata", "finalizers"))
     added = Clause("add", "finalizer {}", f"to {target}")
     removed = Clause("remove", "finalizer {}", f"from {target}")
-    yield from _set_idioms(old, new, added, removed, "metadata.finalizers")
-    old, new = ([named(owner["kind"], owner["name"]) for owner in owners or ()] for owners in both("metadata", "ownerReferences"))
+    yield from _find_list_idioms(old, new, added, removed, "metadata.finalizers")
+    old, new = (
+        [format_object_name(owner["kind"], owner["name"]) for owner in owners or ()]
+        for owners in get_both("metadata", "ownerReferences")
+    )
     adopted = Clause("adopt", target, "for {}")
     released = Clause("release", target, "from {}")
-    yield from _set_idioms(old, new, adopted, released, "metadata.ownerReferences")
-    old, new = both("spec", "holderIdentity")
+    yield from _find_list_idioms(old, new, adopted, released, "metadata.ownerReferences")
+    old, new = get_both("spec", "holderIdentity")
     if kind == "Lease" and (old or new):
         if old == new:
             yield Clause("renew", target), ("spec",)
@@ -172,86 +177,86 @@ def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[t
         yield Clause("mark", target, "ready" if _is_ready(after) else "not ready"), ("status",)
 
 
-def _set_idioms(
+def _find_list_idioms(
     old: list[str], new: list[str], added: Clause, removed: Clause, field: str
 ) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield `added` if a list has only gained members, or `removed` if it has only lost some. They replace `{}` in the clause."""
     gained = [member for member in new if member not in old]
     lost = [member for member in old if member not in new]
     if bool(gained) != bool(lost):
-        write, members = (added, listed(gained)) if gained else (removed, listed(lost))
+        write, members = (added, join_with_and(gained)) if gained else (removed, join_with_and(lost))
         yield Clause(*[part.replace("{}", members) for part in write]), (field,)
 
 
-def _taints(node: Object) -> list[str]:
-    return [f"{taint.get('key')}:{taint.get('effect')}" for taint in _at(node, "spec", "taints") or ()]
+def _format_taints(node: Object) -> list[str]:
+    return [f"{taint.get('key')}:{taint.get('effect')}" for taint in _get_field(node, "spec", "taints") or ()]
 
 
 def _is_ready(value: Object) -> bool:
-    conditions = _at(value, "status", "conditions") or ()
+    conditions = _get_field(value, "status", "conditions") or ()
     return any(condition.get("type") == "Ready" and condition.get("status") == "True" for condition in conditions)
 
 
-def _changes(before: Any, after: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
+def _diff(before: Any, after: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
     """Yield each field that differs, with both values. Members of lists are identified by name or type where they have one."""
     if before == after:
         return
-    old = _members(before)
-    new = _members(after)
+    old = _index_members(before)
+    new = _index_members(after)
     if old is None or new is None:
         yield path, before, after
         return
     for name in old | new:
         if name not in _BOOKKEEPING:
-            yield from _changes(old.get(name), new.get(name), f"{path}.{name}" if path else name)
+            yield from _diff(old.get(name), new.get(name), f"{path}.{name}" if path else name)
 
 
-def _members(value: Any) -> dict[str, Any] | None:
+def _index_members(value: Any) -> dict[str, Any] | None:
     """Return the children of a map, or of a list with unique names or types. Return None for a value that is compared whole."""
     if value is None or isinstance(value, dict):
         return value or {}
     if not isinstance(value, list):
         return None
     for key in ("name", "type"):
-        members = {item[key]: item | {key: None} for item in value if isinstance(_at(item, key), str)}
+        members = {item[key]: item | {key: None} for item in value if isinstance(_get_field(item, key), str)}
         if len(members) == len(value):
             return members
     return None
 
 
-def _fields(changes: list[Any]) -> str:
-    shown = [f"{path}: {_value(old)} -> {_value(new)}" for path, old, new in changes[:FIELDS_SHOWN]]
+def _format_changes(changes: list[Any]) -> str:
+    shown = [f"{path}: {_format_value(old)} -> {_format_value(new)}" for path, old, new in changes[:FIELDS_SHOWN]]
     more = [f"{len(changes) - len(shown)} more"] if len(changes) > len(shown) else []
     return f"({', '.join(shown + more)})" if shown else ""
 
 
-def _value(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if value is None:
         return "none"
     text = value if isinstance(value, str) and value else json.dumps(value)
     return text if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX]}..."
 
 
-def _rejection(response: Response) -> str:
+def _explain_rejection(response: Response) -> str:
     """Return the message of an error. For a rejected eviction that is generic, so return the cause, which names the budget."""
-    causes = _at(response.body, "details", "causes") or ()
-    budgets = [cause["message"] for cause in causes if _at(cause, "reason") == "DisruptionBudget" and "message" in cause]
-    return str(next(iter(budgets), None) or _at(response.body, "message") or f"status {response.code}")
+    causes = _get_field(response.body, "details", "causes") or ()
+    budgets = [cause["message"] for cause in causes if _get_field(cause, "reason") == "DisruptionBudget" and "message" in cause]
+    return str(next(iter(budgets), None) or _get_field(response.body, "message") or f"status {response.code}")
 
 
 @cache
-def _kinds() -> dict[str, str]:
+def _load_kinds() -> dict[str, str]:
     """Return the built-in kinds by the paths of their collections."""
     from kubeproof.impl.apiserver.registry.kinds import KINDS
 
     return {f"/{'apis' if kind.group else 'api'}/{kind.api_version}/{kind.plural}": kind.name for kind in KINDS}
 
 
-def _without_name(write: Clause) -> tuple[str, str, str, str]:
+def _omit_name(write: Clause) -> tuple[str, str, str, str]:
     return write.verb, write.object.rpartition(" ")[0], write.detail, write.rejection
 
 
-def _plural(word: str) -> str:
+def _pluralize(word: str) -> str:
     """Return the plural of a noun, which is also how English forms the third person of a verb."""
     if word.endswith("y") and word[-2:-1] not in "aeiou":
         return f"{word[:-1]}ies"
@@ -260,28 +265,28 @@ def _plural(word: str) -> str:
     return f"{word}es" if word.endswith(("s", "sh", "ch", "x")) else f"{word}s"
 
 
-def _name(value: Object) -> str:
-    prefix = _at(value, "metadata", "generateName")
-    return str(_at(value, "metadata", "name") or (f"{prefix}*" if prefix else ""))
+def _get_name(value: Object) -> str:
+    prefix = _get_field(value, "metadata", "generateName")
+    return str(_get_field(value, "metadata", "name") or (f"{prefix}*" if prefix else ""))
 
 
-def _words(*parts: str) -> str:
+def _join_words(*parts: str) -> str:
     return " ".join(filter(None, parts))
 
 
-def _at(value: Any, *path: str) -> Any:
+def _get_field(value: Any, *path: str) -> Any:
     for name in path:
-        value = _mapping(value).get(name)
+        value = _coerce_to_mapping(value).get(name)
     return value
 
 
-def _mapping(value: Any) -> Object:
+def _coerce_to_mapping(value: Any) -> Object:
     return value if isinstance(value, dict) else {}
 
 
-def _decoded(body: bytes) -> Object:
+def _decode_body(body: bytes) -> Object:
     """Return the object in a request. A JSON patch and a body in another format have none."""
     try:
-        return _mapping(json.loads(body))
+        return _coerce_to_mapping(json.loads(body))
     except (ValueError, RecursionError):
         return {}

@@ -112,7 +112,7 @@ class Store:
         return version
 
     def _index(self, version: Version, value: Object) -> None:
-        version.entries = _entries(version.write.kind, value)
+        version.entries = _compute_index_entries(version.write.kind, value)
         self.keys[version.write.kind, uid(value)] = version.key
         for entry in version.entries:
             self.index.setdefault(entry, {})[version.key] = None
@@ -135,7 +135,7 @@ class Store:
         if previous:
             for entry in previous.entries - version.entries:
                 keys = self.index[entry]
-                if not any(entry in later.entries for later in chain_of(latest[key])):
+                if not any(entry in later.entries for later in iter_version_chain(latest[key])):
                     del keys[key]
                 if not keys:
                     del self.index[entry]
@@ -145,19 +145,19 @@ class Store:
                 del latest[key]
 
 
-def key_of(value: Object) -> Key:
+def make_object_key(value: Object) -> Key:
     """Return the key of an object."""
     return namespace(value), name(value)
 
 
-def chain_of(version: Version | None) -> Iterator[Version]:
+def iter_version_chain(version: Version | None) -> Iterator[Version]:
     """Yield a version and those before it."""
     while version is not None:
         yield version
         version = version.previous
 
 
-def _entries(kind: str, value: Object) -> set[Hashable]:
+def _compute_index_entries(kind: str, value: Object) -> set[Hashable]:
     entries: set[Hashable] = {(kind, OF, owner["uid"]) for owner in owners(value)}
     entries.add((kind, IN, namespace(value)))
     if node := node_of(value):
@@ -199,77 +199,77 @@ class Objects:
 
     def get(self, kind: str, its_name: str, its_namespace: str = DEFAULT) -> Object | None:
         """Return the object with a name. The namespace does not matter for kinds that have none."""
-        value = self._value(kind, (its_namespace, its_name)) or self._value(kind, ("", its_name))
+        value = self._look_up(kind, (its_namespace, its_name)) or self._look_up(kind, ("", its_name))
         if value is None:
             self._store.require(kind, IN, its_namespace)
         return value
 
-    def with_uid(self, kind: str, its_uid: str) -> Object | None:
+    def get_by_uid(self, kind: str, its_uid: str) -> Object | None:
         """Return the object with a UID."""
         key = self._store.keys.get((kind, its_uid))
         if key is None:
             self._store.require(kind)
-        value = key and self._value(kind, key)
+        value = key and self._look_up(kind, key)
         return value if value and uid(value) == its_uid else None
 
-    def owner(self, dependent: Object, reference: Object) -> Object | None:
+    def find_owner(self, dependent: Object, reference: Object) -> Object | None:
         """Return the owner of any kind that a reference names. With another name or namespace it counts as absent."""
         kinds = [kind for kind in self._store.latest if (kind, reference["uid"]) in self._store.keys]
-        found = self.with_uid(kinds[0] if kinds else f"{reference['kind'].lower()}s", reference["uid"])
+        found = self.get_by_uid(kinds[0] if kinds else f"{reference['kind'].lower()}s", reference["uid"])
         return found if found and name(found) == reference["name"] and namespace(found) in ("", namespace(dependent)) else None
 
-    def controlled(self, kind: str, owner: str) -> list[Object]:
+    def list_controlled(self, kind: str, owner: str) -> list[Object]:
         """Return the objects of a kind that the owner with a UID controls."""
         return [value for value in self._select(kind, OF, owner) if controller(value) == owner]
 
-    def unsettled_pods(self, job: str) -> list[Object]:
+    def list_unsettled_pods(self, job: str) -> list[Object]:
         """Return the pods of the Job with a UID that run or have a finalizer."""
         self._store.require("pods", OF, job)
         pods = self._read("pods", self._store.index.get(("pods", UNSETTLED, job), ()))
         return [pod for pod in pods if controller(pod) == job and _is_unsettled("pods", pod)]
 
-    def dependents(self, owner: str) -> list[Object]:
+    def list_dependents(self, owner: str) -> list[Object]:
         """Return the objects of all kinds that name the owner with a UID."""
-        values = [value for kind in self._kinds(OF, owner) for value in self._select(kind, OF, owner)]
+        values = [value for kind in self._list_kinds(OF, owner) for value in self._select(kind, OF, owner)]
         return [value for value in values if any(reference["uid"] == owner for reference in owners(value))]
 
-    def on_node(self, kind: str, node: str) -> list[Object]:
+    def list_on_node(self, kind: str, node: str) -> list[Object]:
         """Return the objects of a kind whose `spec.nodeName` is a node."""
         return [value for value in self._select(kind, ON, node) if node_of(value) == node]
 
-    def repelling_pods(self) -> list[Object]:
+    def list_anti_affinity_pods(self) -> list[Object]:
         """Return the pods whose required anti-affinity reaches beyond their node, and perhaps others."""
         return self._select("pods", REPELS, "")
 
-    def repelling_on_node(self, node: str) -> list[Object]:
+    def list_anti_affinity_pods_on_node(self, node: str) -> list[Object]:
         """Return the pods of a node that have a required anti-affinity, and perhaps others of that node."""
         self._store.require("pods", ON, node)
         pods = self._read("pods", self._store.index.get(("pods", REPELS, node), ()))
         return [pod for pod in pods if node_of(pod) == node]
 
-    def within(self, its_namespace: str) -> list[Object]:
+    def list_in_namespace(self, its_namespace: str) -> list[Object]:
         """Return the objects of all kinds in a namespace."""
-        return [value for kind in self._kinds(IN, its_namespace) for value in self.all(kind, its_namespace)]
+        return [value for kind in self._list_kinds(IN, its_namespace) for value in self.all(kind, its_namespace)]
 
-    def everything(self) -> list[Object]:
+    def list_everything(self) -> list[Object]:
         """Return the objects of all kinds."""
         return [value for kind in self._store.latest for value in self.all(kind)]
 
-    def without(self, kind: str, values: Sequence[Object]) -> Objects:
+    def exclude(self, kind: str, values: Sequence[Object]) -> Objects:
         """Return the state without some objects of a kind."""
-        return self._changed(kind, dict.fromkeys(map(key_of, values)))
+        return self._overlay(kind, dict.fromkeys(map(make_object_key, values)))
 
-    def with_(self, kind: str, values: Sequence[Object]) -> Objects:
+    def include(self, kind: str, values: Sequence[Object]) -> Objects:
         """Return the state with more objects of a kind, which replace those with the same names."""
-        return self._changed(kind, {key_of(value): value for value in values})
+        return self._overlay(kind, {make_object_key(value): value for value in values})
 
-    def _changed(self, kind: str, changes: Mapping[Key, Object | None]) -> Objects:
+    def _overlay(self, kind: str, changes: Mapping[Key, Object | None]) -> Objects:
         return Objects({**self._changes, kind: {**self._changes.get(kind, {}), **changes}}, self._store, self.number)
 
-    def _kinds(self, index: str, value: str) -> list[str]:
+    def _list_kinds(self, index: str, value: str) -> list[str]:
         return [kind for kind in self._store.latest if (kind, index, value) in self._store.index]
 
-    def _value(self, kind: str, key: Key) -> Object | None:
+    def _look_up(self, kind: str, key: Key) -> Object | None:
         if self._changes and key in self._changes.get(kind, ()):
             return self._changes[kind][key]
         version = self._store.latest[kind].get(key)

@@ -1,7 +1,7 @@
 """`Write`, the record of one change to one API object: who made it, and the object before and after.
 
 Scripts, simulations, audit logs and tests of real components all convert what happens into writes, so that each rule has to be
-written only once. `actor_of` derives the writer's name, such as "replicaset-controller", from the user agent and user of a
+written only once. `identify_actor` derives the writer's name, such as "replicaset-controller", from the user agent and user of a
 request.
 """
 
@@ -38,7 +38,7 @@ NO_REQUEST = Request("", "")
 class Write(NamedTuple):
     """The change of an object. `old` is None if the object is new, and `new` is None if it is removed.
 
-    `kind` is the plural. `actor` is as `actor_of` names it, or "" if it is not known. `time` is in seconds since 1970.
+    `kind` is the plural. `actor` is as `identify_actor` names it, or "" if it is not known. `time` is in seconds since 1970.
     A write that is not `acknowledged` has taken effect, although its sender got an error or no response.
     """
 
@@ -87,7 +87,7 @@ class Write(NamedTuple):
         return json.loads(self.request.body or "{}")
 
 
-def actor_of(user_agent: str, user: str = "") -> str:
+def identify_actor(user_agent: str, user: str = "") -> str:
     """Return the controller that sends a request, or else its component or its user. All kubelets are "kubelet"."""
     product, _, suffix = user_agent.partition("/")
     if user.startswith(CONTROLLER_ACCOUNTS):

@@ -23,7 +23,7 @@ from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symb
 from kubeproof.models.logic.specification import Specification
 
 
-class Partly(NamedTuple):
+class PartialRelation(NamedTuple):
     """A relation of which only some tuples are known. Each ends with its truth value.
 
     With a `first` element, all tuples that begin with it are known: those that are not given are false.
@@ -35,13 +35,13 @@ class Partly(NamedTuple):
 
 Proposal = tuple[str, dict[str, Any]]
 """The name of an action of the specification, with its arguments."""
-Tuples = Mapping[Symbol | Partly, Iterable[Any]]
+Tuples = Mapping[Symbol | PartialRelation, Iterable[Any]]
 """All tuples for which each relation holds, or its elements if it has one argument. Those of a function end with its value."""
-Frozen = tuple[tuple[Symbol | Partly, frozenset[Any]], ...]
+Frozen = tuple[tuple[Symbol | PartialRelation, frozenset[Any]], ...]
 Elements = Mapping[Sort, Sequence[Any]]
 
 
-class Explained(NamedTuple):
+class MappedStep(NamedTuple):
     """An implementation step, translated into a specification's states and action calls.
 
     `given` are facts that the received message lets the step assume. `claims` are facts that its own messages assert.
@@ -54,12 +54,12 @@ class Explained(NamedTuple):
     claims: Facts = frozenset()
 
     @classmethod
-    def of(cls, before: Tuples, proposals: Iterable[Proposal], after: Tuples) -> Explained:
+    def of(cls, before: Tuples, proposals: Iterable[Proposal], after: Tuples) -> MappedStep:
         """Return the step between two states. Relations that they omit are unknown."""
         return cls(freeze(before), tuple([Call(name, tuple(arguments.items())) for name, arguments in proposals]), freeze(after))
 
 
-STUTTER = Explained()
+STUTTER = MappedStep()
 """A step that changes nothing that the specification describes."""
 
 
@@ -83,11 +83,11 @@ class Abstraction:
 
     # ---- what a refinement mapping defines
 
-    def leaves_out(self) -> list[str]:
+    def list_uncovered(self) -> list[str]:
         """Return the features of the writes that the specification does not cover, in words."""
         return []
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         """Return the specification's present state. Relations that it omits are unknown."""
         return {}
 
@@ -101,25 +101,25 @@ class Abstraction:
             self.last[uid(write.value)] = write
             yield from self.explain(write)
 
-    def beforehand(self) -> Tuples:
+    def get_prior_facts(self) -> Tuples:
         """Return further facts about the state before the latest step, which only that step has revealed."""
         return {}
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         """Return the elements that exist although no tuple or action names them."""
         return {}
 
-    def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
+    def compute_rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
         """Return the rigid relations and functions, those that no action changes, over these elements."""
         return {}
 
     # ---- what it reads
 
-    def versions(self, kind: str) -> list[Object]:
+    def list_versions(self, kind: str) -> list[Object]:
         """Return all versions that objects of a kind ever have."""
         return [write.value for write in self.writes if write.kind == kind]
 
-    def latest(self, kind: str) -> dict[str, Write]:
+    def get_latest_writes(self, kind: str) -> dict[str, Write]:
         """Return the latest write so far of each object of a kind, by UID."""
         return {object_uid: write for object_uid, write in self.last.items() if write.kind == kind}
 
@@ -134,38 +134,38 @@ class Abstraction:
         for _ in self.follow(self.select(past), step):
             pass
 
-    def take(self, writes: Iterable[Write], step: Any) -> Explained:
+    def take(self, writes: Iterable[Write], step: Any) -> MappedStep:
         """Follow a step, and return it in the terms of the specification."""
-        before = freeze(self.state()) if self._state is None else self._state
-        calls = Explained.of({}, self.follow(self.select(writes), step), {}).calls
-        after = self._state = freeze(self.state())
-        return Explained(before + freeze(self.beforehand()), calls, after)
+        before = freeze(self.compute_state()) if self._state is None else self._state
+        calls = MappedStep.of({}, self.follow(self.select(writes), step), {}).calls
+        after = self._state = freeze(self.compute_state())
+        return MappedStep(before + freeze(self.get_prior_facts()), calls, after)
 
-    def localize(self, step: Explained) -> Abstract:
+    def localize(self, step: MappedStep) -> Abstract:
         """Return a step for checking over only the elements that it mentions.
 
         All other elements have no tuples, so no guard depends on them.
         """
         if not step.calls and step.before == step.after:
-            return abstract(STUTTER)
+            return intern_step(STUTTER)
         elements = self._find_elements([step])
-        rigid = freeze(self.rigid(elements))
-        return abstract(step._replace(before=step.before + rigid, after=step.after + rigid), tuple(elements.items()))
+        rigid = freeze(self.compute_rigid(elements))
+        return intern_step(step._replace(before=step.before + rigid, after=step.after + rigid), tuple(elements.items()))
 
-    def world(self, steps: Iterable[Explained] | None = None) -> World:
+    def build_world(self, steps: Iterable[MappedStep] | None = None) -> World:
         """Return the elements and rigid relations that the steps share.
 
         Without steps, return only the constants. Each step must then go through `localize`.
         """
         elements = {} if steps is None else self._find_elements(steps)
-        rigid = known(freeze(self.rigid(elements) if elements else {}))
+        rigid = intern_state(freeze(self.compute_rigid(elements) if elements else {}))
         return World(elements, rigid.true, rigid.values | {symbol: {(): value} for symbol, value in self.constants.items()})
 
-    def _find_elements(self, steps: Iterable[Explained]) -> Elements:
-        found = defaultdict(set, {sort: {*elements} for sort, elements in self.fixed().items()})
+    def _find_elements(self, steps: Iterable[MappedStep]) -> Elements:
+        found = defaultdict(set, {sort: {*elements} for sort, elements in self.list_fixed_elements().items()})
         for step in steps:
             for symbol, tuples in (*step.before, *step.after):
-                sorts = _sorts_of(symbol)
+                sorts = _get_column_sorts(symbol)
                 is_plain_set = isinstance(symbol, Relation) and len(sorts) == 1
                 columns = [tuples] if is_plain_set else zip(*tuples, strict=True)
                 for sort, elements in zip(sorts, columns, strict=False):
@@ -177,8 +177,8 @@ class Abstraction:
         return {sort: tuple(sorted(found[sort] - {None})) for sort in self.specification.sorts if sort is not Real}
 
 
-def _sorts_of(symbol: Symbol | Partly) -> Sequence[Sort]:
-    if isinstance(symbol, Partly):
+def _get_column_sorts(symbol: Symbol | PartialRelation) -> Sequence[Sort]:
+    if isinstance(symbol, PartialRelation):
         return (*symbol.relation.sorts, Real)
     return (*symbol.sorts, symbol.result) if isinstance(symbol, Function) else symbol.sorts
 
@@ -189,11 +189,11 @@ def freeze(tuples: Tuples) -> Frozen:
 
 
 @lru_cache(1 << 12)
-def known(state: Frozen) -> Known:
+def intern_state(state: Frozen) -> Known:
     """Convert a state for the checker of steps. Equal states give the same object, by which that finds its earlier verdicts."""
     result = Known()
     for symbol, rows in state:
-        if isinstance(symbol, Partly):
+        if isinstance(symbol, PartialRelation):
             if symbol.first is not None:
                 result.close(symbol.relation, (symbol.first,))
             for *arguments, holds in rows:
@@ -207,6 +207,6 @@ def known(state: Frozen) -> Known:
 
 
 @lru_cache(1 << 12)
-def abstract(step: Explained, elements: tuple[tuple[Sort, Sequence[Any]], ...] = ()) -> Abstract:
+def intern_step(step: MappedStep, elements: tuple[tuple[Sort, Sequence[Any]], ...] = ()) -> Abstract:
     """Convert a step for the checker of steps."""
-    return Abstract(known(step.before), step.given, step.calls, known(step.after), step.claims, dict(elements))
+    return Abstract(intern_state(step.before), step.given, step.calls, intern_state(step.after), step.claims, dict(elements))

@@ -24,7 +24,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, is_marked, of_store, path_of
+from kubeproof.conformance.systems.kubernetes.refinement.store import (
+    ApiServerStep,
+    StoreAbstraction,
+    build_store_mapping,
+    format_object_path,
+    sets_deletion_timestamp,
+)
 from kubeproof.models import admission as spec
 
 NO_NAMESPACE = "no namespace"
@@ -40,7 +46,7 @@ class Slot(NamedTuple):
     number: int = 0
 
 
-class Admission(OfStore):
+class Admission(StoreAbstraction):
     """Maps reservations and creations. It covers only quotas that count objects, such as `configmaps: 5`."""
 
     specification = spec.admission
@@ -55,14 +61,14 @@ class Admission(OfStore):
         self._admitted: set[str] = set()
         self._server = 0
 
-    def fixed(self) -> Elements:
-        slots = [slot for write in self.writes for slot in _slots(write, write.value, "hard")]
-        namespaces = [NO_NAMESPACE, *map(uid, self.versions("namespaces"))]
+    def list_fixed_elements(self) -> Elements:
+        slots = [slot for write in self.writes for slot in _read_slots(write, write.value, "hard")]
+        namespaces = [NO_NAMESPACE, *map(uid, self.list_versions("namespaces"))]
         return {spec.Namespace: namespaces, spec.Slot: slots, spec.Record: [slot.record for slot in slots]}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         slots = elements[spec.Slot]
-        namespaces = {name(value): uid(value) for value in self.versions("namespaces")}
+        namespaces = {name(value): uid(value) for value in self.list_versions("namespaces")}
         needs = [(uid(write.value), slot) for write in self.writes for slot in slots if _needs(write, slot)]
         within = {uid(write.value): namespace(write.value) for write in self.writes}
         return {
@@ -75,18 +81,18 @@ class Admission(OfStore):
             spec.record: [(slot, slot.record) for slot in slots],
         }
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.stored: [object_uid for object_uid, write in self.last.items() if write.new],
             spec.pending: (),
-            spec.reserved: [slot for write in self.last.values() for slot in _slots(write, write.new)],
+            spec.reserved: [slot for write in self.last.values() for slot in _read_slots(write, write.new)],
             spec.holds: [(holder, slot) for (_, slot), holder in self._holders.items()],
             spec.terminating: self._terminated,
-            spec.removed: [object_uid for object_uid, write in self.latest("namespaces").items() if write.new is None],
+            spec.removed: [object_uid for object_uid, write in self.get_latest_writes("namespaces").items() if write.new is None],
             spec.sees_terminating: self._observed,
         }
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: ApiServerStep) -> Iterator[Proposal]:
         self._server = step.sent.server if step.sent else 0
         self._admitted = set()
         for write in writes:
@@ -103,7 +109,7 @@ class Admission(OfStore):
 
         Concurrent requests are served first, so a new object holds the latest unused reservation that it needs.
         """
-        self._holders |= {(write.revision, slot): f"{REQUEST} {write.revision}" for slot in _gained(write)}
+        self._holders |= {(write.revision, slot): f"{REQUEST} {write.revision}" for slot in _find_new_reservations(write)}
         if write.creates:
             unused = [reservation for reservation, holder in self._holders.items() if holder.startswith(REQUEST)]
             needed = {slot.record: (revision, slot) for revision, slot in unused if _needs(write, slot)}
@@ -113,7 +119,7 @@ class Admission(OfStore):
         """Map a write to admissions, reservations and releases of slots, and then to the change of the object itself."""
         written = uid(write.value)
         server = {"s": self._server}
-        holders = {slot: self._holders[write.revision, slot] for slot in _gained(write)}
+        holders = {slot: self._holders[write.revision, slot] for slot in _find_new_reservations(write)}
         requesters = [*holders.values()]
         if write.creates:
             requesters.append(written)
@@ -126,7 +132,7 @@ class Admission(OfStore):
             yield "reserve", server | {"o": holder, "x": slot}
             if holder.startswith(REQUEST):
                 yield "fail", {"o": holder}
-        for slot in sorted(_slots(write, write.old) - _slots(write, write.new)):
+        for slot in sorted(_read_slots(write, write.old) - _read_slots(write, write.new)):
             yield "release", {"x": slot}
         if write.creates:
             yield "write", {"o": written}
@@ -135,21 +141,21 @@ class Admission(OfStore):
             if write.new is None:
                 yield "drain", {"n": written}
                 yield "remove", {"n": written}
-            elif is_marked(write):
+            elif sets_deletion_timestamp(write):
                 yield "terminate", {"n": written}
         if write.new is None:
             yield "delete", {"o": written}
 
 
-def _gained(write: Write) -> list[Slot]:
-    return sorted(_slots(write, write.new) - _slots(write, write.old))
+def _find_new_reservations(write: Write) -> list[Slot]:
+    return sorted(_read_slots(write, write.new) - _read_slots(write, write.old))
 
 
-def _slots(write: Write, value: Object | None, which: str = "used") -> set[Slot]:
+def _read_slots(write: Write, value: Object | None, which: str = "used") -> set[Slot]:
     """Return the slots in a version of the written object: all of them (`hard`), or the reserved ones (`used`)."""
     if value is None or write.kind not in ("clusterips", "resourcequotas"):
         return set()
-    record = path_of(write)
+    record = format_object_path(write)
     if write.kind == "clusterips":
         return {Slot(record)}
     amounts = {kind: int(amount) for kind, amount in value["status"].get(which, {}).items() if amount.isdecimal()}
@@ -164,4 +170,4 @@ def _needs(write: Write, slot: Slot) -> bool:
     return address not in (None, "", "None") and slot.record == f"clusterips/{int(ip_address(address))}"
 
 
-ADMISSION = of_store(Admission)
+ADMISSION = build_store_mapping(Admission)

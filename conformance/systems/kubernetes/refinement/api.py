@@ -22,7 +22,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store, path_of
+from kubeproof.conformance.systems.kubernetes.refinement.store import (
+    ApiServerStep,
+    StoreAbstraction,
+    build_store_mapping,
+    format_object_path,
+)
 from kubeproof.impl.client.requests import collection_of
 from kubeproof.models import api as spec
 
@@ -47,10 +52,10 @@ class Version(NamedTuple):
         """
         object_uid = uid(write.value)
         suffix = f" of {write.value['metadata']['resourceVersion']}" if object_uid.startswith("/") else ""
-        return cls(write.revision, path_of(write), object_uid + suffix, write.new is None)
+        return cls(write.revision, format_object_path(write), object_uid + suffix, write.new is None)
 
 
-class ApiServers(OfStore):
+class ApiServers(StoreAbstraction):
     """What was written, and what each watch cache has received."""
 
     specification = spec.api
@@ -62,11 +67,11 @@ class ApiServers(OfStore):
         self._client: Tuples = {}
         """What the request says about its client."""
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         versions = [*map(Version.of, self.writes)]
         return {spec.Name: [version.path for version in versions], spec.Uid: [version.uid for version in versions]}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         versions = elements[spec.Version]
         return {
             spec.deletes: [version for version in versions if version.deletes],
@@ -75,14 +80,14 @@ class ApiServers(OfStore):
             spec.uid: [(version, version.uid) for version in versions],
         }
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         ended = [version.uid for version in self._written if version.deletes]
         return {spec.written: self._written, spec.ended: ended, spec.cached: self._cached}
 
-    def beforehand(self) -> Tuples:
+    def get_prior_facts(self) -> Tuples:
         return self._client
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: ApiServerStep) -> Iterator[Proposal]:
         yield from super().follow(sorted(writes, key=Version.of), step)
         for server, observed in enumerate(step.observed):
             for version in self._written:
@@ -93,14 +98,14 @@ class ApiServers(OfStore):
         response = next((body.answer for body in step.sends if isinstance(body, Answered)), None)
         if sent is None or sent.method != "GET":
             return
-        requested_version = sent.request().query.get("resourceVersion")
+        requested_version = sent.to_request().query.get("resourceVersion")
         if requested_version:
             seen = [(CLIENT, version) for version in self._written if version.revision <= int(requested_version)]
             self._client = {spec.sees: seen, spec.listing: ()}
         if isinstance(response, Got):
-            yield from self._list(sent, requested_version, response)
+            yield from self._explain_list(sent, requested_version, response)
         elif isinstance(response, Opened) and requested_version not in (None, "0"):
-            yield from self._events(sent, int(requested_version or 0), response)
+            yield from self._explain_watch(sent, int(requested_version or 0), response)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         """Map a write by the preconditions in its request. Writes that a server makes by itself have none."""
@@ -121,7 +126,7 @@ class ApiServers(OfStore):
         else:
             yield "update_unconditionally", {**change, "read": change["w"]}
 
-    def _list(self, sent: Sent, requested_version: str | None, got: Got) -> Iterator[Proposal]:
+    def _explain_list(self, sent: Sent, requested_version: str | None, got: Got) -> Iterator[Proposal]:
         """Map a list response. An up-to-date list counts as served by server 0, whether it came from the store or a cache."""
         if got.code != 200 or "items" not in got.body or "resourceVersionMatch=Exact" in sent.url:
             return
@@ -135,11 +140,11 @@ class ApiServers(OfStore):
         yield "list_request", {"c": CLIENT}
         yield action, {"c": CLIENT, "s": 0 if is_latest else sent.server}
 
-    def _events(self, sent: Sent, start_revision: int, opened: Opened) -> Iterator[Proposal]:
+    def _explain_watch(self, sent: Sent, start_revision: int, opened: Opened) -> Iterator[Proposal]:
         """Map the first events of a watch. It must deliver each change of its collection, and skips those of others."""
         if "Selector" in sent.url or "sendInitialEvents" in sent.url or any(event.type == "ERROR" for event in opened.first):
             return
-        resource, watched_namespace = collection_of(sent.request().path)
+        resource, watched_namespace = collection_of(sent.to_request().path)
         watched = f"{resource.plural}/{watched_namespace}"
         delivered = {event.version for event in opened.first}
         for version in self._written:
@@ -148,4 +153,4 @@ class ApiServers(OfStore):
                 yield "watch_event", {"c": CLIENT, "s": sent.server, "v": version}
 
 
-API_SERVERS = of_store(ApiServers)
+API_SERVERS = build_store_mapping(ApiServers)

@@ -15,41 +15,41 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import controller, 
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import AGENT
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
-from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, size
+from kubeproof.conformance.systems.kubernetes.refinement.store import StoreAbstraction, build_store_mapping
+from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas
 from kubeproof.models import availability as spec
 
 UNAVAILABLE = "(unavailable)"
 """A placeholder pod for a reduction that ends without deleting an available pod: one has failed, or the ReplicaSet has grown."""
 
 
-class Availability(OfStore):
+class Availability(StoreAbstraction):
     """The available pods, and the pending reductions."""
 
     specification = spec.availability
     kinds = ("replicasets", "pods")
 
-    def leaves_out(self) -> list[str]:
-        return [] if len(self.versions("deployments")) == 1 else ["clusters without exactly one Deployment at the start"]
+    def list_uncovered(self) -> list[str]:
+        return [] if len(self.list_versions("deployments")) == 1 else ["clusters without exactly one Deployment at the start"]
 
     @cached_property
     def _needed(self) -> int:
-        return max(0, limits(self.versions("deployments")[0])[0])
+        return max(0, compute_rollout_limits(self.list_versions("deployments")[0])[0])
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {spec.Replica: range(self._needed), spec.Pod: [UNAVAILABLE]}
 
-    def rigid(self, _elements: Elements) -> Tuples:
+    def compute_rigid(self, _elements: Elements) -> Tuples:
         return {spec.needed: range(self._needed)}
 
     def _count(self) -> tuple[set[str], int]:
         """Return the available pods, and the number of pending reductions."""
-        ready = {pod: write.new for pod, write in self.latest("pods").items() if is_healthy(write.new)}
-        sizes = {owner: size(write.new) for owner, write in self.latest("replicasets").items()}
+        ready = {pod: write.new for pod, write in self.get_latest_writes("pods").items() if is_healthy(write.new)}
+        sizes = {owner: get_spec_replicas(write.new) for owner, write in self.get_latest_writes("replicasets").items()}
         counts = Counter(map(controller, ready.values()))
         return {*ready}, sum(max(0, count - sizes.get(owner, 0)) for owner, count in counts.items())
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         available, pending = self._count()
         return {spec.available: available, spec.pending: range(pending)}
 
@@ -71,4 +71,4 @@ class Availability(OfStore):
             yield "shrink", {"x": reduction}
 
 
-AVAILABILITY = of_store(Availability)
+AVAILABILITY = build_store_mapping(Availability)

@@ -29,9 +29,22 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Partly, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.replica_set import CONTROLLER, lead
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, is_marked, of_store, path_of
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    STUTTER,
+    Elements,
+    MappedStep,
+    PartialRelation,
+    Proposal,
+    Tuples,
+)
+from kubeproof.conformance.systems.kubernetes.refinement.replica_set import CONTROLLER, wrap_in_new_leader
+from kubeproof.conformance.systems.kubernetes.refinement.store import (
+    ApiServerStep,
+    StoreAbstraction,
+    build_store_mapping,
+    format_object_path,
+    sets_deletion_timestamp,
+)
 from kubeproof.impl.client.requests import NODES
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.cloud.calls import InstanceExists
@@ -44,61 +57,61 @@ IDLE: Tuples = dict.fromkeys((spec.leads, spec.creating, spec.assigning), ())
 """Between two steps no leader is active, and no request is in flight."""
 
 
-class Cloud(OfStore):
+class Cloud(StoreAbstraction):
     """Maps Services and nodes. An instance is identified by its node's UID, and a load balancer by its Service's."""
 
     specification = spec.cloud
     kinds = ("services", "nodes")
 
-    def fixed(self) -> Elements:
-        nodes = [*map(uid, self.versions("nodes"))]
+    def list_fixed_elements(self) -> Elements:
+        nodes = [*map(uid, self.list_versions("nodes"))]
         return {spec.Node: nodes, spec.Instance: nodes}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         return {spec.instance: [(node, node) for node in elements[spec.Node]]}
 
-    def state(self) -> Tuples:
-        services = self.latest("services")
-        nodes = self.latest("nodes")
+    def compute_state(self) -> Tuples:
+        services = self.get_latest_writes("services")
+        nodes = self.get_latest_writes("nodes")
         return {
             **IDLE,
             spec.present: [service for service, write in services.items() if write.new],
             spec.deleting: [service for service, write in services.items() if is_deleted(write.new)],
             spec.finalizer: [service for service, write in services.items() if _is_protected(write.new)],
             spec.registered: [node for node, write in nodes.items() if write.new],
-            spec.has_range: [(node, cidr) for node, write in nodes.items() for cidr in _ranges(write.value)],
-            Partly(spec.gone): [(node, False) for node in self.fixed()[spec.Node] if node not in nodes],
+            spec.has_range: [(node, cidr) for node, write in nodes.items() for cidr in _get_ranges(write.value)],
+            PartialRelation(spec.gone): [(node, False) for node in self.list_fixed_elements()[spec.Node] if node not in nodes],
         }
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: ApiServerStep) -> Iterator[Proposal]:
         if step.sent and not writes:
-            yield from self._rejected(step.sent)
+            yield from self._explain_rejection(step.sent)
         yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        return _of_service(write) if write.kind == "services" else self._of_node(write)
+        return _explain_service_write(write) if write.kind == "services" else self._explain_node_write(write)
 
-    def _rejected(self, sent: Sent) -> Iterator[Proposal]:
+    def _explain_rejection(self, sent: Sent) -> Iterator[Proposal]:
         """Map a rejected request to give a node a range. If a node has that range by now, the request is a stutter."""
         wanted = json.loads(sent.body) if sent.method == "PATCH" and '"podCIDRs"' in sent.body else None
-        taken = {cidr for write in self.last.values() for cidr in _ranges(write.value)}
+        taken = {cidr for write in self.last.values() for cidr in _get_ranges(write.value)}
         nodes = [write.value for write in self.last.values() if write.kind == "nodes"]
-        node = next((uid(candidate) for candidate in reversed(nodes) if name(candidate) == _name_in(sent)), None)
-        for cidr in _ranges(wanted):
+        node = next((uid(candidate) for candidate in reversed(nodes) if name(candidate) == _get_target_name(sent)), None)
+        for cidr in _get_ranges(wanted):
             if cidr not in taken and node:
-                yield from lead(("assign_range", {"n": node, "r": cidr}), ("reject_range", {"n": node, "r": cidr}))
+                yield from wrap_in_new_leader(("assign_range", {"n": node, "r": cidr}), ("reject_range", {"n": node, "r": cidr}))
 
-    def _of_node(self, write: Write) -> Iterator[Proposal]:
+    def _explain_node_write(self, write: Write) -> Iterator[Proposal]:
         node = {"n": uid(write.value)}
         if write.creates:
             yield "register", node
-        for cidr in _ranges(write.new):
-            if cidr not in _ranges(write.old):
-                yield from lead(("assign_range", node | {"r": cidr}), ("write_range", node | {"r": cidr}))
+        for cidr in _get_ranges(write.new):
+            if cidr not in _get_ranges(write.old):
+                yield from wrap_in_new_leader(("assign_range", node | {"r": cidr}), ("write_range", node | {"r": cidr}))
         if write.new:
             return
         if write.request.headers.get("user-agent", "").startswith(USER_AGENT):
-            seen = self._find_meant(name(write.value), write.body)
+            seen = self._find_intended_uid(name(write.value), write.body)
             # The sender's step has shown that the cloud lacks the instance. That of an uninitialized node may yet appear.
             if not has_taint(write.value, UNINITIALIZED):
                 yield "terminate", {"i": seen}
@@ -106,18 +119,18 @@ class Cloud(OfStore):
             yield "delete_node", {"c": CONTROLLER, "seen": seen} | node
         else:
             yield "delete_node_by_hand", node
-        if _ranges(write.old):
+        if _get_ranges(write.old):
             yield "observe_deletion", {"c": CONTROLLER} | node
 
-    def _find_meant(self, node: str, options: Object | None) -> str:
+    def _find_intended_uid(self, node: str, options: Object | None) -> str:
         """Return the UID of the node that a deletion was meant for. Without a precondition, it is the first node of that name."""
-        first = next(uid(version) for version in self.versions("nodes") if name(version) == node)
+        first = next(uid(version) for version in self.list_versions("nodes") if name(version) == node)
         return at(options, "preconditions", "uid") or first
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and isinstance(program.outside, Clouds)
 
-    def explain_other(self, taken: Transition) -> Explained:
+    def explain_other(self, taken: Transition) -> MappedStep:
         """Map a step in which the controller sends the deletion of a node, or ends a pass that has changed load balancers."""
         _, before, _, (after, sends, *_) = taken
         for sent in [message.body.request for message in sends if isinstance(message.body, Asked)]:
@@ -130,21 +143,21 @@ class Cloud(OfStore):
             return STUTTER
         received = [reply.answer.body for reply in before.answers if isinstance(reply.answer, Got)]
         protected = frozenset((spec.finalizer, (uid(value),)) for value in received if _is_protected(value))
-        old_balancers = self._balancers(before.before.outside)
-        new_balancers = self._balancers(after.outside)
+        old_balancers = self._find_balancers(before.before.outside)
+        new_balancers = self._find_balancers(after.outside)
         calls: list[Proposal] = []
         for service in sorted(new_balancers - old_balancers):
-            calls += lead(("request_balancer", {"s": service}), ("create_balancer", {"s": service}))
+            calls += wrap_in_new_leader(("request_balancer", {"s": service}), ("create_balancer", {"s": service}))
         calls += [("delete_balancer", {"c": CONTROLLER, "s": service}) for service in sorted(old_balancers - new_balancers)]
         # The API server's step has assumed `delete_balancer` before the removal of a finalizer. This shows whether that is true.
         released = {uid(value) for value in received if value.get("kind") == "Service" and not _is_protected(value)}
         for service in sorted(released & old_balancers & new_balancers):
-            calls += lead(("remove_finalizer", {"s": service}))
-        return Explained.of({**IDLE, spec.balancer: old_balancers}, calls, {**IDLE, spec.balancer: new_balancers})._replace(
+            calls += wrap_in_new_leader(("remove_finalizer", {"s": service}))
+        return MappedStep.of({**IDLE, spec.balancer: old_balancers}, calls, {**IDLE, spec.balancer: new_balancers})._replace(
             given=protected
         )
 
-    def _explain_deletion(self, busy: Suspended, deletion: Sent) -> Explained:
+    def _explain_deletion(self, busy: Suspended, deletion: Sent) -> MappedStep:
         """Map the sending of a node's deletion.
 
         If the instance exists, return a `look_up` that the specification will reject. Otherwise the API server's step has the
@@ -152,37 +165,37 @@ class Cloud(OfStore):
         """
         kept = [reply.answer for reply in busy.answers if isinstance(reply.answer, State)]
         cloud: Any = kept[0] if kept else cast(Managing, busy.before).outside
-        meant = self._find_meant(_name_in(deletion), json.loads(deletion.body or "{}"))
-        versions = [version for version in self.versions("nodes") if uid(version) == meant]
+        meant = self._find_intended_uid(_get_target_name(deletion), json.loads(deletion.body or "{}"))
+        versions = [version for version in self.list_versions("nodes") if uid(version) == meant]
         # The providerID cannot be changed once it is set.
         provider_id = max(at(version, "spec", "providerID") or "" for version in versions)
-        if InstanceExists(_name_in(deletion), provider_id).read(cloud.resources) is None:
+        if InstanceExists(_get_target_name(deletion), provider_id).read(cloud.resources) is None:
             return STUTTER
-        return Explained.of({Partly(spec.gone): [(meant, False)]}, [("look_up", {"c": CONTROLLER, "i": meant})], {})
+        return MappedStep.of({PartialRelation(spec.gone): [(meant, False)]}, [("look_up", {"c": CONTROLLER, "i": meant})], {})
 
-    def _balancers(self, cloud: Any) -> set[str]:
+    def _find_balancers(self, cloud: Any) -> set[str]:
         """Return the UIDs of the Services whose names have a load balancer in the cloud."""
         paths = {f"services/{balancer.service}" for balancer in cloud.resources.balancers}
-        return {uid(write.value) for write in self.writes if path_of(write) in paths}
+        return {uid(write.value) for write in self.writes if format_object_path(write) in paths}
 
 
-def _of_service(write: Write) -> Iterator[Proposal]:
+def _explain_service_write(write: Write) -> Iterator[Proposal]:
     service = {"s": uid(write.value)}
     if write.creates:
         yield "create_service", service
     if _is_protected(write.new) and not _is_protected(write.old):
         yield "add_finalizer", {"c": CONTROLLER} | service
-    if write.deletes or is_marked(write):
+    if write.deletes or sets_deletion_timestamp(write):
         yield "delete_service", service
     if _is_protected(write.old) and not _is_protected(write.new):
-        yield from lead(("delete_balancer", service), ("remove_finalizer", service))
+        yield from wrap_in_new_leader(("delete_balancer", service), ("remove_finalizer", service))
 
 
-def _name_in(sent: Sent) -> str:
+def _get_target_name(sent: Sent) -> str:
     return sent.url.partition("?")[0].rpartition("/")[2]
 
 
-def _ranges(node: Object | None) -> list[str]:
+def _get_ranges(node: Object | None) -> list[str]:
     return items(node, "spec", "podCIDRs")
 
 
@@ -190,4 +203,4 @@ def _is_protected(service: Object | None) -> bool:
     return FINALIZER in finalizers(service)
 
 
-CLOUD = of_store(Cloud)
+CLOUD = build_store_mapping(Cloud)

@@ -24,11 +24,18 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     condition,
     name,
     namespace,
-    seconds,
+    parse_epoch_seconds,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Partly, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    STUTTER,
+    Elements,
+    MappedStep,
+    PartialRelation,
+    Proposal,
+    Tuples,
+)
+from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
 from kubeproof.models import nodes as spec
 
 
@@ -39,7 +46,7 @@ class Renewal(NamedTuple):
     time: int
 
 
-class Nodes(OfStore):
+class Nodes(StoreAbstraction):
     """A node counts as evicted once it is declared unreachable: its taints and the deletion of its pods follow from that."""
 
     specification = spec.nodes
@@ -54,19 +61,19 @@ class Nodes(OfStore):
         self._renewals: set[Renewal] = set()
         self._evicted: set[str] = set()
 
-    def fixed(self) -> Elements:
-        return {spec.Node: [*map(name, self.versions("nodes"))]}
+    def list_fixed_elements(self) -> Elements:
+        return {spec.Node: [*map(name, self.list_versions("nodes"))]}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         return {
             spec.node: [(renewal, renewal.node) for renewal in elements[spec.Renewal]],
             spec.length: [(passage, Fraction(passage)) for passage in elements[spec.Passage]],
         }
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         renewals = self._renewals
         now = self._now
-        last_renewed = dict.fromkeys(self.fixed()[spec.Node], 0) | dict(sorted(renewals))
+        last_renewed = dict.fromkeys(self.list_fixed_elements()[spec.Node], 0) | dict(sorted(renewals))
         return {
             spec.leads: [()] if self._leads else [],
             spec.evicted: self._evicted,
@@ -76,7 +83,7 @@ class Nodes(OfStore):
             spec.silence: [] if now is None else [(node, now - time) for node, time in last_renewed.items()],
         }
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: ApiServerStep) -> Iterator[Proposal]:
         self._now = Fraction(step.sent.now - START) if step.sent else None
         if not self._leads:
             self._leads = True
@@ -84,7 +91,7 @@ class Nodes(OfStore):
         yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        if (renewal := _renewal_in(write.value)) and renewal not in self._renewals:
+        if (renewal := _read_renewal(write.value)) and renewal not in self._renewals:
             self._renewals.add(renewal)
             yield "renew", {"r": renewal}
             yield "observe", {"r": renewal}
@@ -95,18 +102,18 @@ class Nodes(OfStore):
     def covers(self, program: Program) -> bool:
         return isinstance(program, Clock)
 
-    def explain_other(self, taken: Transition) -> Explained:
+    def explain_other(self, taken: Transition) -> MappedStep:
         """Map a step of the clock. All renewals count as observed, as the mapping assumes."""
         _, before, _, (after, *_) = taken
         if not isinstance(before, int) or not isinstance(after, int):
             return STUTTER
-        seen = [(renewal, True) for renewal in map(_renewal_in, self.versions("leases")) if renewal]
-        return Explained.of({Partly(spec.seen): seen}, [("time_passes", {"p": after - before})], {})
+        seen = [(renewal, True) for renewal in map(_read_renewal, self.list_versions("leases")) if renewal]
+        return MappedStep.of({PartialRelation(spec.seen): seen}, [("time_passes", {"p": after - before})], {})
 
 
-def _renewal_in(value: Object) -> Renewal | None:
+def _read_renewal(value: Object) -> Renewal | None:
     time = at(value, "spec", "renewTime") if namespace(value) == "kube-node-lease" else None
-    return Renewal(name(value), round(seconds(time) - START)) if time else None
+    return Renewal(name(value), round(parse_epoch_seconds(time) - START)) if time else None
 
 
-NODE_LIFECYCLE = of_store(Nodes)
+NODE_LIFECYCLE = build_store_mapping(Nodes)

@@ -28,8 +28,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Explained, Partly, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, MappedStep, PartialRelation, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import StoreAbstraction, build_store_mapping
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.garbage_collector import Item
 from kubeproof.models import ownership as spec
@@ -41,12 +41,12 @@ CLIENT = "client"
 STOPPED: Tuples = {spec.runs: (), spec.event: (), spec.queued: ()}
 
 
-class Ownership(OfStore):
+class Ownership(StoreAbstraction):
     """Maps the owner references of objects of all kinds."""
 
     specification = spec.ownership
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         references = [(object_uid, owner) for object_uid, write in self.last.items() for owner in owners(write.value)]
         return {
             spec.created: self.last,
@@ -65,7 +65,7 @@ class Ownership(OfStore):
         yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        return _referred(write) if write.new else _removed(write, self._before[uid(write.value)])
+        return _explain_references(write) if write.new else _explain_removal(write, self._before[uid(write.value)])
 
     def lacks_for_goals(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["a garbage collector"]
@@ -73,14 +73,14 @@ class Ownership(OfStore):
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and program.controller_names == [COLLECTOR]
 
-    def explain_other(self, taken: Transition) -> Explained:
+    def explain_other(self, taken: Transition) -> MappedStep:
         """Map a step of the garbage collector by comparing its local states before and after."""
         _, before, _, (after, *_) = taken
         old = _read_collector(before)
         new = _read_collector(after)
         client = {"g": CLIENT}
         if new is None:
-            return STUTTER if old is None else Explained.of({spec.runs: [CLIENT]}, [("crash", client)], STOPPED)
+            return STUTTER if old is None else MappedStep.of({spec.runs: [CLIENT]}, [("crash", client)], STOPPED)
         if old is None:
             proposals = [("start", client)]
             known = STOPPED
@@ -92,7 +92,7 @@ class Ownership(OfStore):
             queued = old.queued & new.owners.keys()
         proposals += [("enqueue", client | {"o": object_uid}) for object_uid in sorted(new.queued - queued)]
         proposals += [("dequeue", client | {"o": object_uid}) for object_uid in sorted(queued - new.queued)]
-        return Explained.of({**known, **_describe_store(new)}, proposals, _describe_collector(new))
+        return MappedStep.of({**known, **_describe_store(new)}, proposals, _describe_collector(new))
 
 
 class _Collector(NamedTuple):
@@ -142,7 +142,7 @@ def _describe_collector(collector: _Collector) -> Tuples:
     return {
         spec.runs: [CLIENT],
         spec.event: [(CLIENT, object_uid) for object_uid in collector.removals],
-        Partly(spec.queued): [(CLIENT, object_uid, object_uid in collector.queued) for object_uid in collector.owners],
+        PartialRelation(spec.queued): [(CLIENT, object_uid, object_uid in collector.queued) for object_uid in collector.owners],
     }
 
 
@@ -150,15 +150,15 @@ def _describe_store(collector: _Collector) -> Tuples:
     """Return the stored objects as a collector implies them. It watches all kinds of owners, so an unknown one is removed."""
     objects = {*collector.owners}.union(*collector.owners.values())
     return {
-        Partly(spec.removed): [(object_uid, object_uid not in collector.owners) for object_uid in objects],
+        PartialRelation(spec.removed): [(object_uid, object_uid not in collector.owners) for object_uid in objects],
         **{
-            Partly(spec.owner, object_uid): [(object_uid, owner, True) for owner in owner_uids]
+            PartialRelation(spec.owner, object_uid): [(object_uid, owner, True) for owner in owner_uids]
             for object_uid, owner_uids in collector.owners.items()
         },
     }
 
 
-def _referred(write: Write) -> Iterator[Proposal]:
+def _explain_references(write: Write) -> Iterator[Proposal]:
     """Map the changes of an object's owner references, and the start of a deletion that orphans its dependents."""
     dependent = uid(write.value)
     before, after = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
@@ -172,7 +172,7 @@ def _referred(write: Write) -> Iterator[Proposal]:
         yield "delete_orphaning", {"w": dependent}
 
 
-def _removed(write: Write, before: Object | None) -> Iterator[Proposal]:
+def _explain_removal(write: Write, before: Object | None) -> Iterator[Proposal]:
     """Map the removal of an object, depending on who has requested it. `before` is its version when the request arrived."""
     removed = uid(write.value)
     references = owners(write.old)
@@ -198,4 +198,4 @@ def is_orphaning(value: Object | None) -> bool:
     return is_deleted(value) and "orphan" in finalizers(value)
 
 
-OWNERSHIP = of_store(Ownership)
+OWNERSHIP = build_store_mapping(Ownership)

@@ -25,8 +25,8 @@ from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Mana
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_deleted, name, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, MappedStep, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
 from kubeproof.models import replica_set as spec
 from kubeproof.models.logic import Structure
 
@@ -38,7 +38,7 @@ NO_REQUESTS: Tuples = {spec.creating: (), spec.deleting: ()}
 """A request is served within the step that sends it."""
 
 
-class _StoredPods(OfStore):
+class _StoredPods(StoreAbstraction):
     """The active pods that the ReplicaSet controls, and its replicas."""
 
     specification = spec.replica_set
@@ -49,7 +49,7 @@ class _StoredPods(OfStore):
         self._replicas = 0
         self._is_present: dict[str, bool] = {}
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             **NO_REQUESTS,
             spec.created: self._is_present,
@@ -87,11 +87,11 @@ class ReplicaSetWrites(_StoredPods):
     controller. Its queue and its expectations do not.
     """
 
-    def state(self) -> Tuples:
-        return {**super().state(), spec.leads: ()}
+    def compute_state(self) -> Tuples:
+        return {**super().compute_state(), spec.leads: ()}
 
     def explain_request(self, decision: str, effect: str, pod: str) -> list[Proposal]:
-        return lead((decision, {"p": pod}), (effect, {"p": pod}))
+        return wrap_in_new_leader((decision, {"p": pod}), (effect, {"p": pod}))
 
 
 class ReplicaSetController(_StoredPods):
@@ -104,21 +104,21 @@ class ReplicaSetController(_StoredPods):
         if any(map(is_deleted, versions)):
             raise InvalidInput("--refines", None, "the specification replica_set does not cover the deletion of a ReplicaSet")
 
-    def lacks(self, programs: Sequence[Program]) -> list[str]:
+    def list_uncovered_components(self, programs: Sequence[Program]) -> list[str]:
         return [] if sum(map(self.covers, programs)) == 1 else ["clusters without one process of the ReplicaSet controller alone"]
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and program.controller_names == [AGENT]
 
-    def leaves_out(self) -> list[str]:
-        if len({*map(uid, self.versions("replicasets"))}) != 1:
+    def list_uncovered(self) -> list[str]:
+        if len({*map(uid, self.list_versions("replicasets"))}) != 1:
             return ["clusters without exactly one ReplicaSet at the start"]
-        return ["pods that a ReplicaSet may adopt"] if self.versions("pods") else []
+        return ["pods that a ReplicaSet may adopt"] if self.list_versions("pods") else []
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {spec.Pod: [NEW], spec.Controller: [CONTROLLER]}
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: ApiServerStep) -> Iterator[Proposal]:
         self._in_flight = {}
         proposals = [*super().follow(writes, step)]
         yield from proposals
@@ -130,10 +130,10 @@ class ReplicaSetController(_StoredPods):
         self._in_flight = {spec.creating if decision == "create" else spec.deleting: [pod]}
         return [(effect, {"p": pod})]
 
-    def beforehand(self) -> Tuples:
+    def get_prior_facts(self) -> Tuples:
         return self._in_flight
 
-    def explain_other(self, taken: Transition) -> Explained:
+    def explain_other(self, taken: Transition) -> MappedStep:
         """Map a step of the controller by comparing its local states before and after."""
         _, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
@@ -203,7 +203,7 @@ def _read_controller(state: Any) -> _Controller | None:
     return _Controller(cached, added - cached, stored, cached_replicas, stored_replicas, written, is_queued)
 
 
-def _explain_leader(old: _Controller, new: _Controller, requested: Sequence[str]) -> Explained:
+def _explain_leader(old: _Controller, new: _Controller, requested: Sequence[str]) -> MappedStep:
     """Return a step of a running controller, which sends requests about some pods."""
     pods = old.cached | old.upcoming | new.cached | new.upcoming
     # A pod that is neither cached nor upcoming is history: its removal was delivered. It must not come back.
@@ -254,8 +254,8 @@ def _describe_controller(controller: _Controller, delivered: Set[str]) -> Tuples
     }
 
 
-def _explain(before: Tuples, proposals: Iterable[Proposal], after: Tuples) -> Explained:
-    return Explained.of(before, [(action, {"c": CONTROLLER} | arguments) for action, arguments in proposals], after)
+def _explain(before: Tuples, proposals: Iterable[Proposal], after: Tuples) -> MappedStep:
+    return MappedStep.of(before, [(action, {"c": CONTROLLER} | arguments) for action, arguments in proposals], after)
 
 
 def _find_requested_pod(sent: Sent) -> str | None:
@@ -266,7 +266,7 @@ def _find_requested_pod(sent: Sent) -> str | None:
     return {"POST": NEW, "DELETE": pod.removeprefix("/")}.get(sent.method)
 
 
-def lead(*proposals: Proposal) -> list[Proposal]:
+def wrap_in_new_leader(*proposals: Proposal) -> list[Proposal]:
     """Return the actions as those of a new leader, which starts just before them and stops right after."""
     controller = {"c": CONTROLLER}
     return [("start", controller), *[(action, controller | arguments) for action, arguments in proposals], ("stop", controller)]
@@ -288,5 +288,5 @@ def _name_new_pod(step: Abstract, state: Structure) -> Abstract:
     return replace(step, calls=(Call("create", (("c", CONTROLLER), ("p", pod))),), after=after)
 
 
-_UNNAMED = of_store(ReplicaSetController)
+_UNNAMED = build_store_mapping(ReplicaSetController)
 REPLICA_SET = _UNNAMED._replace(read=lambda model, taken: replace(_UNNAMED.read(model, taken), placed=_name_new_pod))

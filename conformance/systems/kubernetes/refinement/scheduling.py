@@ -27,8 +27,14 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Explained, Partly, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    Elements,
+    MappedStep,
+    PartialRelation,
+    Proposal,
+    Tuples,
+)
+from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
 from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.scheduler.binding import Binding, Point
@@ -72,19 +78,19 @@ class _Queue(NamedTuple):
     parked: set[str]
 
 
-class Schedulers(OfStore):
+class Schedulers(StoreAbstraction):
     """The pods as they are stored, and as each scheduler counts them. A scheduler has the number of its component."""
 
     specification = spec.scheduling
     kinds = ("pods", "nodes")
 
-    def lacks(self, programs: Sequence[Program]) -> list[str]:
+    def list_uncovered_components(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
 
-    def leaves_out(self) -> list[str]:
-        return ["pods that are created with a node"] if any(map(fields.node_of, self.versions("pods"))) else []
+    def list_uncovered(self) -> list[str]:
+        return ["pods that are created with a node"] if any(map(fields.node_of, self.list_versions("pods"))) else []
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         """Return all elements. There is a division for each way to place some pods, so that "it fits nowhere" covers them all."""
         nodes = [*self._sizes]
         shares = [Share(*bounds) for bounds in product(nodes, range(UNITS_MAX + 1), range(UNITS_MAX + 1))]
@@ -100,8 +106,8 @@ class Schedulers(OfStore):
             spec.Division: divisions,
         }
 
-    def rigid(self, elements: Elements) -> Tuples:
-        pods = self.versions("pods")
+    def compute_rigid(self, elements: Elements) -> Tuples:
+        pods = self.list_versions("pods")
         shares = elements[spec.Share]
         return {
             spec.repels: [(fields.uid(one), fields.uid(two)) for one, two in product(pods, pods) if _repel(one, two)],
@@ -114,33 +120,37 @@ class Schedulers(OfStore):
             ],
         }
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         """Return the stored pods and nodes.
 
         In the specification a pod is pending from the start. So it is left unknown whether one that is not yet created is
         deleted.
         """
-        pods = self.latest("pods")
+        pods = self.get_latest_writes("pods")
         return {
-            spec.available: [fields.name(write.value) for write in self.latest("nodes").values() if self._is_whole(write.new)],
+            spec.available: [
+                fields.name(write.value)
+                for write in self.get_latest_writes("nodes").values()
+                if self._has_full_capacity(write.new)
+            ],
             spec.bound: [(pod, node) for pod, write in pods.items() if (node := fields.node_of(write.value))],
-            Partly(spec.deleted): [(pod, _is_withdrawn(write.new)) for pod, write in pods.items()],
+            PartialRelation(spec.deleted): [(pod, _is_withdrawn(write.new)) for pod, write in pods.items()],
         }
 
-    def take(self, writes: Iterable[Write], step: Served) -> Explained:
+    def take(self, writes: Iterable[Write], step: ApiServerStep) -> MappedStep:
         self._uncreated = self._requests.keys() - self.last.keys()
-        claims = frozenset(fact for body in step.sends for fact in _facts(body))
-        return super().take(writes, step)._replace(given=frozenset(_facts(step.sent)), claims=claims)
+        claims = frozenset(fact for body in step.sends for fact in _derive_facts(body))
+        return super().take(writes, step)._replace(given=frozenset(_derive_facts(step.sent)), claims=claims)
 
-    def beforehand(self) -> Tuples:
-        return {Partly(spec.deleted): [(pod, False) for pod in self._uncreated]}
+    def get_prior_facts(self) -> Tuples:
+        return {PartialRelation(spec.deleted): [(pod, False) for pod in self._uncreated]}
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         pod = fields.uid(write.value)
         node = fields.node_of(write.new)
         if write.kind == "nodes":
-            if self._is_whole(write.new) != self._is_whole(write.old):
-                yield "add_node" if self._is_whole(write.new) else "delete_node", {"n": fields.name(write.value)}
+            if self._has_full_capacity(write.new) != self._has_full_capacity(write.old):
+                yield "add_node" if self._has_full_capacity(write.new) else "delete_node", {"n": fields.name(write.value)}
         elif _is_withdrawn(write.new):
             if write.creates or not _is_withdrawn(write.old):
                 yield "delete", {"p": pod}
@@ -150,49 +160,49 @@ class Schedulers(OfStore):
     def covers(self, program: Program) -> bool:
         return isinstance(program, SchedulerProgram)
 
-    def explain_other(self, taken: Transition) -> Explained:
+    def explain_other(self, taken: Transition) -> MappedStep:
         """Map a step of a scheduler by comparing its local states before and after."""
         scheduler, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
-        old_state = _at_rest(before)
-        new_state = _at_rest(after)
+        old_state = _get_state_between_steps(before)
+        new_state = _get_state_between_steps(after)
         old = self._read_queue(old_state)
         new = self._read_queue(new_state)
-        known = _known(scheduler, before, old)
-        given = {*_remembered(before), *_facts(body)}
-        claims = {*_remembered(after), *(fact for message in sends for fact in _facts(message.body))}
-        if (binding := _sent(before)) and _is_error(body):
+        known = _describe_scheduler(scheduler, before, old)
+        given = {*_derive_known_deletions(before), *_derive_facts(body)}
+        claims = {*_derive_known_deletions(after), *(fact for message in sends for fact in _derive_facts(message.body))}
+        if (binding := _find_awaited_binding(before)) and _is_error(body):
             given.add((spec.in_flight, (binding.uid, binding.node)))
-        if (looked_up_pod := _looked_for(before)) and isinstance(body, Answered):
-            known[Partly(spec.in_flight, looked_up_pod)] = ()
+        if (looked_up_pod := _find_looked_up_pod(before)) and isinstance(body, Answered):
+            known[PartialRelation(spec.in_flight, looked_up_pod)] = ()
             if _is_error(body):
                 given.add((spec.deleted, (looked_up_pod,)))
         division = self._divide_cache(new_state.scheduler.cache) if isinstance(new_state, Scheduling) else ()
         if not isinstance(old_state, Scheduling) and isinstance(new_state, Scheduling):
             listed = {pod.uid: pod.node_name for pod in new_state.scheduler.cache.pods}
             present = [(pod, False) for pod in (*listed, *new.waiting)]
-            known |= {spec.in_flight: (), spec.bound: listed.items(), Partly(spec.deleted): present}
-        proposals = [*_of_scheduler(old_state, new_state, before, cause, after, division)]
+            known |= {spec.in_flight: (), spec.bound: listed.items(), PartialRelation(spec.deleted): present}
+        proposals = [*_explain_scheduler_step(old_state, new_state, before, cause, after, division)]
         proposals += _explain_queue(old, new, proposals)
         calls = [(action, {"s": scheduler} | arguments) for action, arguments in proposals]
-        explained = Explained.of(known, calls, _known(scheduler, after, new))
+        explained = MappedStep.of(known, calls, _describe_scheduler(scheduler, after, new))
         return explained._replace(given=frozenset(given), claims=frozenset(claims))
 
     @cached_property
     def _requests(self) -> dict[str, int]:
         """The units that each pod requests."""
-        containers = {fields.uid(pod): pod["spec"]["containers"] for pod in self.versions("pods")}
+        containers = {fields.uid(pod): pod["spec"]["containers"] for pod in self.list_versions("pods")}
         return {
-            pod: sum(_units(fields.at(container, "resources", "requests") or {}) for container in pod_containers)
+            pod: sum(_count_units(fields.at(container, "resources", "requests") or {}) for container in pod_containers)
             for pod, pod_containers in containers.items()
         }
 
     @cached_property
     def _sizes(self) -> dict[str, int]:
         """The most units that each node ever has."""
-        return {fields.name(node): _measure(node) for node in sorted(self.versions("nodes"), key=_measure)}
+        return {fields.name(node): _measure(node) for node in sorted(self.list_versions("nodes"), key=_measure)}
 
-    def _is_whole(self, node: Mapping[str, Any] | None) -> bool:
+    def _has_full_capacity(self, node: Mapping[str, Any] | None) -> bool:
         """Whether a node exists, with all the units that it ever has."""
         return node is not None and _measure(node) == self._sizes[node["metadata"]["name"]]
 
@@ -205,7 +215,7 @@ class Schedulers(OfStore):
         waiting -= {pod.uid for pod in scheduler.cache.pods}
         kept = {entry.pod.uid for subqueue in scheduler.queue for entry in subqueue} & waiting
         parked = set()
-        if all(self._is_whole(node.object) for node in scheduler.cache.nodes):
+        if all(self._has_full_capacity(node.object) for node in scheduler.cache.nodes):
             parked = {entry.pod.uid for entry in scheduler.queue.rejected} & waiting
         return _Queue(waiting, kept - parked, parked)
 
@@ -237,23 +247,23 @@ def _explain_queue(old: _Queue, new: _Queue, earlier: Sequence[Proposal]) -> lis
     ]
 
 
-def _known(scheduler: int, state: Any, queue: _Queue) -> dict[Symbol | Partly, Iterable[Any]]:
+def _describe_scheduler(scheduler: int, state: Any, queue: _Queue) -> dict[Symbol | PartialRelation, Iterable[Any]]:
     """Return the relations that the local state of a scheduler determines."""
-    scheduling = _at_rest(state)
+    scheduling = _get_state_between_steps(state)
     if not isinstance(scheduling, Scheduling):
-        return {Partly(spec.active): [(scheduler, False)]}
+        return {PartialRelation(spec.active): [(scheduler, False)]}
     cache = scheduling.scheduler.cache
     return {
-        Partly(spec.active): [(scheduler, True)],
-        Partly(spec.counts, scheduler): [(scheduler, pod.uid, pod.node_name, True) for pod in cache.pods],
-        Partly(spec.sees_node, scheduler): [(scheduler, node.name, True) for node in cache.nodes],
-        Partly(spec.maybe_bound, scheduler): [(scheduler, pod, True) for pod in _maybe_bound(state)],
-        Partly(spec.queued): [(scheduler, pod, pod in queue.queued) for pod in queue.waiting],
-        Partly(spec.parked): [(scheduler, pod, pod in queue.parked) for pod in queue.waiting],
+        PartialRelation(spec.active): [(scheduler, True)],
+        PartialRelation(spec.counts, scheduler): [(scheduler, pod.uid, pod.node_name, True) for pod in cache.pods],
+        PartialRelation(spec.sees_node, scheduler): [(scheduler, node.name, True) for node in cache.nodes],
+        PartialRelation(spec.maybe_bound, scheduler): [(scheduler, pod, True) for pod in _find_possibly_bound(state)],
+        PartialRelation(spec.queued): [(scheduler, pod, pod in queue.queued) for pod in queue.waiting],
+        PartialRelation(spec.parked): [(scheduler, pod, pod in queue.parked) for pod in queue.waiting],
     }
 
 
-def _of_scheduler(
+def _explain_scheduler_step(
     old_state: Scheduling | str, new_state: Scheduling | str, before: Any, cause: Event | Message, after: Any, division: Division
 ) -> Iterator[Proposal]:
     """Yield the actions of a scheduler's step, apart from those of its queue."""
@@ -271,25 +281,25 @@ def _of_scheduler(
         yield "observe_node", {"n": node}
     for node in sorted(old_nodes - new_nodes):
         yield "observe_node_deletion", {"n": node}
-    if (binding := _sent(after)) and isinstance(cause, Event):
+    if (binding := _find_awaited_binding(after)) and isinstance(cause, Event):
         yield "send_binding", {"p": binding.uid, "n": binding.node}
     if isinstance(old_state, Scheduling):
         new_pods = {(pod.uid, pod.node_name) for pod in cache.pods}
         old_pods = {(pod.uid, pod.node_name) for pod in old_cache.pods}
         dropped = {uid for uid, _ in old_pods} - {uid for uid, _ in new_pods}
         known = {pod.uid for pod in new_state.scheduler.pods if not _is_withdrawn({**pod.object})}
-        if (binding := _sent(before)) and isinstance(cause, Message) and _has_failed(cause, binding, new_state):
+        if (binding := _find_awaited_binding(before)) and isinstance(cause, Message) and _has_failed(cause, binding, new_state):
             yield "reject_binding", {"p": binding.uid, "n": binding.node}
         elif binding and isinstance(cause, Message) and _is_error(cause.body):
             yield "lose_binding", {"p": binding.uid, "n": binding.node}
-        if (looked_up_pod := _looked_for(before)) in dropped:
+        if (looked_up_pod := _find_looked_up_pod(before)) in dropped:
             yield "observe_unbound", {"p": looked_up_pod}
         for uid in sorted(dropped):
             yield "forget" if uid in known else "observe_deletion", {"p": uid}
-        deleted = {uid for _, (uid,) in _remembered(old_state)}
+        deleted = {uid for _, (uid,) in _derive_known_deletions(old_state)}
         for uid, node in sorted(new_pods - old_pods):
             yield "assume", {"p": uid, "n": node, "d": division}
-            if uid in deleted and uid in _maybe_bound(new_state):
+            if uid in deleted and uid in _find_possibly_bound(new_state):
                 # The scheduler has read that the pod is deleted, and only now observes its binding.
                 yield "send_binding", {"p": uid, "n": node}
                 yield "lose_binding", {"p": uid, "n": node}
@@ -297,24 +307,24 @@ def _of_scheduler(
 
 def _repel(one: Object, two: Object) -> bool:
     """Whether two pods must not be on the same node, by a host port or by anti-affinity."""
-    keys = placement.repelling_keys(one, two, Objects()) | placement.repelling_keys(two, one, Objects())
-    return HOSTNAME in keys or bool(placement.shared_ports(one, two))
+    keys = placement.find_anti_affinity_keys(one, two, Objects()) | placement.find_anti_affinity_keys(two, one, Objects())
+    return HOSTNAME in keys or bool(placement.find_shared_ports(one, two))
 
 
-def _at_rest(state: Any) -> Any:
+def _get_state_between_steps(state: Any) -> Any:
     """Return the scheduler's state, or if it is in the middle of a step, its state before that step."""
     return state.before if isinstance(state, Suspended) else state
 
 
-def _sent(state: Any) -> Pod | None:
+def _find_awaited_binding(state: Any) -> Pod | None:
     """Return the binding whose response the scheduler is waiting for."""
     if isinstance(state, Suspended) and state.event.name.startswith("request") and isinstance(state.before, Scheduling):
         (_, sent), *_ = state.before.calls
-        return _binding(sent)
+        return _parse_binding(sent)
     return None
 
 
-def _looked_for(state: Any) -> str:
+def _find_looked_up_pod(state: Any) -> str:
     """Return the pod that the scheduler is reading to learn whether a binding without a response has worked, or ""."""
     if isinstance(state, Suspended) and state.event.name == "request" and isinstance(state.before, Scheduling):
         (number, _), *_ = state.before.calls
@@ -323,7 +333,7 @@ def _looked_for(state: Any) -> str:
     return ""
 
 
-def _binding(sent: Sent) -> Pod | None:
+def _parse_binding(sent: Sent) -> Pod | None:
     if not sent.url.endswith("/binding"):
         return None
     body = json.loads(sent.body)
@@ -332,41 +342,41 @@ def _binding(sent: Sent) -> Pod | None:
 
 def _has_failed(message: Message, binding: Pod, after: Scheduling) -> bool:
     """Whether the scheduler learns that its binding has failed. It is still in doubt if an earlier request got no response."""
-    return _is_error(message.body) and binding.uid not in _maybe_bound(after)
+    return _is_error(message.body) and binding.uid not in _find_possibly_bound(after)
 
 
 def _is_error(body: object) -> bool:
     return isinstance(body, Answered) and isinstance(body.answer, Got) and body.answer.code >= 300
 
 
-def _maybe_bound(state: Any) -> set[str]:
+def _find_possibly_bound(state: Any) -> set[str]:
     """Return the pods for which a binding was sent that has not definitely failed."""
-    scheduler = _at_rest(state).scheduler
-    sent = _sent(state)
+    scheduler = _get_state_between_steps(state).scheduler
+    sent = _find_awaited_binding(state)
     bindings = {task.pod.uid: task for _, task in scheduler.tasks if isinstance(task, Binding)}
     counted = {pod.uid for pod in scheduler.cache.pods if pod.uid not in bindings or bindings[pod.uid].is_doubtful}
     return counted | ({sent.uid} if sent else set())
 
 
-def _facts(body: Any) -> Iterator[Fact]:
+def _derive_facts(body: Any) -> Iterator[Fact]:
     """Yield the facts that a message or a request implies."""
     request = body.request if isinstance(body, Asked) else body
-    if isinstance(request, Sent) and (binding := _binding(request)):
+    if isinstance(request, Sent) and (binding := _parse_binding(request)):
         yield spec.in_flight, (binding.uid, binding.node)
     if isinstance(body, Notification) and isinstance(body.change, Seen):
-        yield from _deletions([body.change])
+        yield from _derive_deletions([body.change])
 
 
-def _remembered(state: Any) -> Iterator[Fact]:
+def _derive_known_deletions(state: Any) -> Iterator[Fact]:
     """Yield the deletions that a scheduler's state implies: pending watch events, and pods that it binds but no longer caches."""
-    if isinstance(scheduling := _at_rest(state), Scheduling):
-        yield from _deletions(event for events in scheduling.pending for event in events)
+    if isinstance(scheduling := _get_state_between_steps(state), Scheduling):
+        yield from _derive_deletions(event for events in scheduling.pending for event in events)
         counted = {pod.uid for pod in scheduling.scheduler.cache.pods}
         bindings = [task.pod.uid for _, task in scheduling.scheduler.tasks if isinstance(task, Binding)]
         yield from ((spec.deleted, (uid,)) for uid in bindings if uid not in counted)
 
 
-def _deletions(events: Iterable[Seen]) -> Iterator[Fact]:
+def _derive_deletions(events: Iterable[Seen]) -> Iterator[Fact]:
     for event in events:
         value = json.loads(event.text)
         if value.get("kind") == "Pod" and (event.type == "DELETED" or _is_withdrawn(value)):
@@ -379,11 +389,11 @@ def _is_withdrawn(pod: Object | None) -> bool:
 
 
 def _measure(node: Mapping[str, Any]) -> int:
-    return _units(node["status"]["allocatable"])
+    return _count_units(node["status"]["allocatable"])
 
 
-def _units(amounts: Any) -> int:
+def _count_units(amounts: Any) -> int:
     return int(parse(amounts.get("cpu", "0")).nanos // UNIT)
 
 
-SCHEDULING = of_store(Schedulers)
+SCHEDULING = build_store_mapping(Schedulers)

@@ -23,17 +23,17 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     has_ended,
     is_deleted,
     labels,
+    make_template_key,
     name,
     owners,
-    template_of,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.refinement.store import StoreAbstraction, build_store_mapping
 from kubeproof.conformance.systems.kubernetes.rules.identities import ordinals_are_complete
-from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import stateful_set as spec
@@ -59,7 +59,7 @@ class Members(NamedTuple):
     terminating: set[str]
 
 
-class StatefulSet(OfStore):
+class StatefulSet(StoreAbstraction):
     """The pods that StatefulSets have created."""
 
     specification = spec.stateful_set
@@ -74,14 +74,14 @@ class StatefulSet(OfStore):
         self._stale_claims: set[str] = set()
         self._may_retry = False
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         return {spec.name_for: [(ordinal, ordinal) for ordinal in elements[spec.Ordinal]]}
 
-    def fixed(self) -> Elements:
-        ordinals = [ordinal for stateful_set in self.versions("statefulsets") for ordinal in _list_ordinals(stateful_set)]
-        return {spec.Name: [*ordinals, *map(_get_ordinal, self.versions("pods"))]}
+    def list_fixed_elements(self) -> Elements:
+        ordinals = [ordinal for stateful_set in self.list_versions("statefulsets") for ordinal in _list_ordinals(stateful_set)]
+        return {spec.Name: [*ordinals, *map(_get_ordinal, self.list_versions("pods"))]}
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.runs: [()],
             spec.wanted: self._members.wanted,
@@ -117,7 +117,7 @@ class StatefulSet(OfStore):
         """Whether the controller may wait for minReadySeconds or a stale claim, or no longer serves a StatefulSet."""
         if (self._stale_claims & self._members.wanted) - {*self._members.stored.values()}:
             return True
-        stateful_sets = [write.new for write in self.latest("statefulsets").values()]
+        stateful_sets = [write.new for write in self.get_latest_writes("statefulsets").values()]
         return any(is_deleted(stateful_set) or at(stateful_set, "spec", "minReadySeconds") for stateful_set in stateful_sets)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
@@ -140,7 +140,7 @@ class StatefulSet(OfStore):
 
     def _explain_claims(self) -> Iterator[Proposal]:
         """Map the changes of claims. One is stale from when a surplus pod owns it, until none does and its ordinal has no pod."""
-        claims = [write.new for write in self.latest("persistentvolumeclaims").values() if write.new]
+        claims = [write.new for write in self.get_latest_writes("persistentvolumeclaims").values() if write.new]
         holders = {owner["uid"] for claim in claims for owner in owners(claim)} & self._pods.keys()
         for pod, ordinal in self._members.stored.items():
             if pod in holders and ordinal not in self._members.wanted | self._stale_claims:
@@ -166,7 +166,7 @@ class StatefulSet(OfStore):
         yield "delete", arguments | {"q": intended}
 
     def _find_members(self) -> Members:
-        stateful_sets = [write.new for write in self.latest("statefulsets").values() if write.new]
+        stateful_sets = [write.new for write in self.get_latest_writes("statefulsets").values() if write.new]
         pods = self._pods.items()
         return Members(
             wanted={ordinal for stateful_set in stateful_sets for ordinal in _list_ordinals(stateful_set)},
@@ -186,9 +186,11 @@ class StatefulSet(OfStore):
         partition = at(strategy, "rollingUpdate", "partition") or 0
         if strategy.get("type") == "OnDelete" or _get_ordinal(pod) in _list_ordinals(stateful_set)[:partition]:
             return False
-        revisions = [write.value for write in self.latest("controllerrevisions").values()]
-        templates = [template_of(revision["data"]) for revision in revisions if name(revision) == labels(pod).get(REVISION_LABEL)]
-        return template_of(stateful_set) not in templates
+        revisions = [write.value for write in self.get_latest_writes("controllerrevisions").values()]
+        templates = [
+            make_template_key(revision["data"]) for revision in revisions if name(revision) == labels(pod).get(REVISION_LABEL)
+        ]
+        return make_template_key(stateful_set) not in templates
 
 
 def _explain_others(old: Members, new: Members) -> Iterator[Proposal]:
@@ -220,8 +222,8 @@ def _get_ordinal(pod: Object) -> str:
 
 def _list_ordinals(stateful_set: Object) -> list[str]:
     start = at(stateful_set, "spec", "ordinals", "start") or 0
-    return [f"{name(stateful_set)}-{number}" for number in range(start, start + size(stateful_set))]
+    return [f"{name(stateful_set)}-{number}" for number in range(start, start + get_spec_replicas(stateful_set))]
 
 
-STATEFUL_SET = of_store(StatefulSet)
-OF_SCRIPTS = of_scripts(StatefulSet)._replace(hazards={"pods_converge": [ordinals_are_complete.id]})
+STATEFUL_SET = build_store_mapping(StatefulSet)
+OF_SCRIPTS = build_script_mapping(StatefulSet)._replace(hazards={"pods_converge": [ordinals_are_complete.id]})

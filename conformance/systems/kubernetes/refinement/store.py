@@ -1,9 +1,9 @@
 """Connects a refinement mapping to the explored clusters of model/, which are the system `control-plane`.
 
 A mapping (see abstraction.py) follows a sequence of writes, but the explorer yields unordered transitions. Here the API servers
-keep a log of all writes in their state. So for each transition, `of_store` replays the earlier log into a fresh mapping, and
-then has it map the new writes. A request is served within one step, so each of these writes is due to that request, or to what
-others do in between.
+keep a log of all writes in their state. So for each transition, `build_store_mapping` replays the earlier log into a fresh
+mapping, and then has it map the new writes. A request is served within one step, so each of these writes is due to that
+request, or to what others do in between.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Api, Changes, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Program, Programs
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, name, namespace, uid
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     STUTTER,
     Abstraction,
-    Explained,
-    abstract,
+    MappedStep,
     freeze,
-    known,
+    intern_state,
+    intern_step,
 )
 from kubeproof.impl.apiserver.storage.objects import decoded
 
 
-class Served(NamedTuple):
+class ApiServerStep(NamedTuple):
     """A step of the API servers: the state after it, its request if it has one, and the bodies of the messages that it sends."""
 
     state: Stored
@@ -44,10 +44,10 @@ class Served(NamedTuple):
         return [inf, *[FIRST_VERSION + 1 + max(numbers, default=-1) for numbers in self.state.seen]]
 
 
-class OfStore(Abstraction):
-    """A mapping whose steps are `Served`. It may also map the steps of other components, such as a controller."""
+class StoreAbstraction(Abstraction):
+    """A mapping whose steps are `ApiServerStep`. It may also map the steps of other components, such as a controller."""
 
-    def lacks(self, programs: Sequence[Program]) -> list[str]:  # noqa: ARG002
+    def list_uncovered_components(self, programs: Sequence[Program]) -> list[str]:  # noqa: ARG002
         """Return what the specification does not cover of the components."""
         return []
 
@@ -59,26 +59,26 @@ class OfStore(Abstraction):
         """Whether the specification also describes a component."""
         return False
 
-    def explain_other(self, taken: Transition) -> Explained:  # noqa: ARG002
+    def explain_other(self, taken: Transition) -> MappedStep:  # noqa: ARG002
         """Map a step of a component that the specification `covers`."""
         return STUTTER
 
 
-def of_store(mapping_class: type[OfStore]) -> RefinementMap:
+def build_store_mapping(mapping_class: type[StoreAbstraction]) -> RefinementMap:
     """Return the RefinementMap for a mapping class, as catalogue.py lists it. An extra first step creates the initial objects."""
 
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Programs):
             return ["other systems than control-plane"]
-        abstraction = mapping_class(_decode((_first(_api_of(model.system)),)))
-        return abstraction.lacks(model.system.programs) or abstraction.leaves_out()
+        abstraction = mapping_class(_decode((_list_initial_objects(_find_api(model.system)),)))
+        return abstraction.list_uncovered_components(model.system.programs) or abstraction.list_uncovered()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         assert isinstance(model.system, Programs)
-        api = _api_of(model.system)
+        api = _find_api(model.system)
         programs = model.system.programs
         decode = cache(_decode)
-        initial_objects = _first(api)
+        initial_objects = _list_initial_objects(api)
         api_index = programs.index(api)
         setup = api_index, None, Event("set up"), Step(api.initial())
         covered_components = [index for index, program in enumerate(programs) if mapping_class(()).covers(program)]
@@ -89,7 +89,7 @@ def of_store(mapping_class: type[OfStore]) -> RefinementMap:
         shared_mapping = mapping_class(writes)
 
         @cache
-        def explain(transition: Transition) -> Explained:
+        def explain(transition: Transition) -> MappedStep:
             component, before, cause, (after, sends, *_) = transition
             if not isinstance(after, Stored):
                 return shared_mapping.explain_other(transition) if component in covered_components else STUTTER
@@ -99,16 +99,16 @@ def of_store(mapping_class: type[OfStore]) -> RefinementMap:
             past = list[Write]()
             if isinstance(before, Stored):
                 past = decode((initial_objects, *before.log))
-                abstraction.resume(past, Served(before, sent))
+                abstraction.resume(past, ApiServerStep(before, sent))
             log = _unmerge(api, before, after) if api.is_normalized and isinstance(before, Stored) else after.log
             new = decode((initial_objects, *log))[len(past) :]
             if sent:
-                new = [write._replace(actor=actor_of(sent.agent), request=sent.request()) for write in new]
-            return abstraction.take(new, Served(after, sent, [message.body for message in sends]))
+                new = [write._replace(actor=identify_actor(sent.agent), request=sent.to_request()) for write in new]
+            return abstraction.take(new, ApiServerStep(after, sent, [message.body for message in sends]))
 
-        world = shared_mapping.world({*map(explain, (setup, *steps))})
-        start = First(known(freeze(shared_mapping.state())), frozenset())
-        return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup], progress=mapping_class.progress)
+        world = shared_mapping.build_world({*map(explain, (setup, *steps))})
+        start = First(intern_state(freeze(shared_mapping.compute_state())), frozenset())
+        return Reading(world, [start], steps, lambda step: intern_step(explain(step)), [setup], progress=mapping_class.progress)
 
     def lacks_for_goals(model: Model) -> list[str]:
         assert isinstance(model.system, Programs)
@@ -117,22 +117,22 @@ def of_store(mapping_class: type[OfStore]) -> RefinementMap:
     return RefinementMap(mapping_class.specification, leaves_out, read, lacks_for_goals)
 
 
-def _api_of(system: Programs) -> Api:
+def _find_api(system: Programs) -> Api:
     """Return the API servers."""
     return next(program for program in system.programs if isinstance(program, Api))
 
 
-def path_of(write: Write) -> str:
+def format_object_path(write: Write) -> str:
     """Return the key of a written object, such as pods/default/web."""
     return "/".join(filter(None, (write.kind, namespace(write.value), name(write.value))))
 
 
-def is_marked(write: Write) -> bool:
+def sets_deletion_timestamp(write: Write) -> bool:
     """Whether an object gets its deletion timestamp. One of the first objects may have it from the start."""
     return write.new is not None and is_deleted(write.new) and (write.creates or write.deletes)
 
 
-def _first(api: Api) -> Changes:
+def _list_initial_objects(api: Api) -> Changes:
     return tuple(sorted(api.first.items()))
 
 

@@ -20,12 +20,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     controller,
     is_active,
     is_available,
-    template_of,
+    make_template_key,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, reported, size
+from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas, get_status_count
 from kubeproof.models import surge as spec
 from kubeproof.models.logic import forall
 
@@ -59,24 +59,24 @@ class Surge(Abstraction):
         self.reported: set[str] = set()
         self._now = inf
 
-    def leaves_out(self) -> list[str]:
-        if len({*map(uid, self.versions("deployments"))}) != 1:
+    def list_uncovered(self) -> list[str]:
+        if len({*map(uid, self.list_versions("deployments"))}) != 1:
             return ["scripts without exactly one Deployment"]
-        replica_sets = {*map(uid, self.versions("replicasets"))}
+        replica_sets = {*map(uid, self.list_versions("replicasets"))}
         for write in self.writes:
-            is_resized = write.kind == "replicasets" and size(write.old) != size(write.new)
+            is_resized = write.kind == "replicasets" and get_spec_replicas(write.old) != get_spec_replicas(write.new)
             is_new_pod = write.kind == "pods" and write.creates and controller(write.value) in replica_sets
             if (is_resized or is_new_pod) and write.actor not in WORKLOADS:
                 return ["scripts in which users resize ReplicaSets or create their pods"]
         return []
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {spec.ReplicaSet: [*self._owners.values()], spec.Pod: [*self._owners]}
 
-    def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
+    def compute_rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
         return {spec.owner: self._owners.items()}
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.latest: [(self.latest_replica_set,)],
             spec.wanted: range(self._replicas),
@@ -121,11 +121,11 @@ class Surge(Abstraction):
             return
         self._is_changing = True
         yield "pause", {}
-        minimum, self._limit = limits(write.value)
+        minimum, self._limit = compute_rollout_limits(write.value)
         minimum = max(0, minimum)
-        yield from _count_to("scale_up", "scale_down", self._replicas, size(write.value))
+        yield from _count_to("scale_up", "scale_down", self._replicas, get_spec_replicas(write.value))
         yield from _count_to("raise_minimum", "lower_minimum", self._minimum, minimum)
-        self._replicas = size(write.value)
+        self._replicas = get_spec_replicas(write.value)
         self._minimum = minimum
         while len(self._holders) < self._limit:
             place = max(self._holders, default=0) + 1
@@ -134,11 +134,11 @@ class Surge(Abstraction):
         yield from self._follow_template()
 
     def _follow_template(self) -> Iterator[Proposal]:
-        replica_sets = [write.new for write in self.latest("replicasets").values() if write.new]
+        replica_sets = [write.new for write in self.get_latest_writes("replicasets").values() if write.new]
         matching = [
             uid(replica_set)
             for replica_set in replica_sets
-            if self.deployment and template_of(replica_set) == template_of(self.deployment)
+            if self.deployment and make_template_key(replica_set) == make_template_key(self.deployment)
         ]
         latest = next(iter(matching), NOT_CREATED)
         if latest != self.latest_replica_set:
@@ -149,19 +149,19 @@ class Surge(Abstraction):
     def _explain_replica_set(self, write: Write) -> Iterator[Proposal]:
         owner = uid(write.value)
         yield from self._follow_template()
-        for _ in range(size(write.old), size(write.new)):
-            place = self._place_of("")
+        for _ in range(get_spec_replicas(write.old), get_spec_replicas(write.new)):
+            place = self._find_place("")
             yield from self.explain_resize("grow", {"o": owner, "x": place})
             self._holders[place] = owner
-        for _ in range(size(write.new), size(write.old)):
-            place = self._place_of(owner)
+        for _ in range(get_spec_replicas(write.new), get_spec_replicas(write.old)):
+            place = self._find_place(owner)
             yield from self.explain_resize("shrink", {"o": owner, "x": place})
             self._holders[place] = ""
         if not self._is_changing:
             yield from self._lower_limit()
         yield from self._explain_availability()
         pods = {pod for pod, pod_owner in self._owners.items() if pod_owner == owner}
-        if reported(write.new) == len(pods & self._available):
+        if get_status_count(write.new) == len(pods & self._available):
             self.reported = (self.reported - pods) | (pods & self._available)
             yield "report", {"o": owner}
         yield from self.explain_observed_size(write)
@@ -175,8 +175,8 @@ class Surge(Abstraction):
         """Yield what the ReplicaSet controller may have observed after a write of a ReplicaSet."""
         owner = uid(write.value)
         if at(write.value, "status", "observedGeneration") == write.value["metadata"].get("generation", 0):
-            return self.observe_size(owner, size(write.new))
-        return self.observe_size(owner, max(size(write.new), len(self.find_observed(owner))))
+            return self.observe_size(owner, get_spec_replicas(write.new))
+        return self.observe_size(owner, max(get_spec_replicas(write.new), len(self.find_observed(owner))))
 
     def observe_size(self, owner: str, count: int) -> Iterator[Proposal]:
         """Bring the observed size of a ReplicaSet to a count, as far as that is on the way to its present size."""
@@ -198,7 +198,7 @@ class Surge(Abstraction):
 
     def _explain_pod(self, write: Write) -> Iterator[Proposal]:
         pod = uid(write.value)
-        if write.creates and is_active(write.value) and controller(write.value) in self.latest("replicasets"):
+        if write.creates and is_active(write.value) and controller(write.value) in self.get_latest_writes("replicasets"):
             self._owners[pod] = controller(write.value)
             self._active.add(pod)
             yield "create_pod", {"p": pod}
@@ -225,7 +225,7 @@ class Surge(Abstraction):
         """Return the (ReplicaSet, place) pairs of all places that are held."""
         return [(holder, place) for place, holder in self._holders.items() if holder]
 
-    def _place_of(self, holder: str) -> int:
+    def _find_place(self, holder: str) -> int:
         """Return a place of a holder, or a free one for "".
 
         If there is none, return a wrong one for the specification to reject.

@@ -11,10 +11,9 @@ import json
 import re
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, amounts, total_of, written
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, format_amount, parse_amounts, sum_pod_resources
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
-    amount,
     at,
     finalizers,
     has_ended,
@@ -26,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     namespace,
     node_of,
+    parse_amount,
     selects,
     uid,
 )
@@ -53,15 +53,15 @@ COLLECTOR_FINALIZERS = {"orphan", "foregroundDeletion"}
 """Each deletion may add and remove these, by its propagation policy."""
 on_request = partial(on, needs=SCRIPT, source=CONCEPTS)
 """Declares a rule that reads the bodies of requests, in the forms that scripts send."""
-COUNTED = {"pods", "configmaps", "count/secrets", "requests.cpu", "requests.memory"}
+CHECKED_QUOTA_RESOURCES = {"pods", "configmaps", "count/secrets", "requests.cpu", "requests.memory"}
 
 
-def _is_about(write: Write) -> bool:
+def _is_target_of_request(write: Write) -> bool:
     """Whether the request's path names the changed object. If not, the write is a side effect of the request."""
     return f"/{write.kind}/{name(write.value)}/" in f"{write.request.path}/"
 
 
-def _earlier(write: Write, history: History, kind: str) -> list[Write]:
+def _find_earlier_writes(write: Write, history: History, kind: str) -> list[Write]:
     """Return the earlier writes to objects of a kind that the same request has caused."""
     return [other for other in history.writes[history.read : -1] if other.request is write.request and other.kind == kind]
 
@@ -71,11 +71,11 @@ def preconditions_are_kept(write: Write, history: History) -> Finding:
     """A request that names a UID or a resource version changes no object that has another.
     Otherwise it overwrites what its sender has not read."""
     body = write.body
-    if write.old is None or not _is_about(write) or not isinstance(body, dict):
+    if write.old is None or not _is_target_of_request(write) or not isinstance(body, dict):
         return None
     preconditions = body.get("preconditions") or at(body, "deleteOptions", "preconditions") or body.get("metadata") or {}
     continues_own_write = any(
-        other.new is write.old for other in _earlier(write, history, write.kind)
+        other.new is write.old for other in _find_earlier_writes(write, history, write.kind)
     )  # a deletion may be several writes
     checked_fields = ("uid",) if continues_own_write else ("uid", "resourceVersion")
     wanted = {field: preconditions[field] for field in checked_fields if field in preconditions}
@@ -129,8 +129,8 @@ def deletions_are_final(write: Write, _history: History) -> Finding:
         return Violation("a deletion timestamp", "none")
     if added := {*finalizers(write.new)} - {*finalizers(write.old)} - COLLECTOR_FINALIZERS:
         return Violation("no new finalizer", min(added))
-    old = _grace_s(write.old)
-    new = _grace_s(write.new)
+    old = _get_grace_period_s(write.old)
+    new = _get_grace_period_s(write.new)
     return expect(new <= old, f"a grace period of at most {old} s", f"{new} s")
 
 
@@ -148,7 +148,7 @@ def deletions_wait(write: Write, history: History) -> Finding:
         )
     if write.request.method in ("PUT", "PATCH"):
         pending_finalizers = write.body["metadata"].get("finalizers", pending_finalizers)
-        has_grace = not is_deleted(old) or _grace_s(old) > 0
+        has_grace = not is_deleted(old) or _get_grace_period_s(old) > 0
     else:
         options = write.body.get("deleteOptions", write.body)
         has_grace = bool(node_of(old)) and not has_ended(old) and options.get("gracePeriodSeconds") != 0
@@ -157,7 +157,7 @@ def deletions_wait(write: Write, history: History) -> Finding:
     )
 
 
-def _grace_s(value: Object | None) -> int:
+def _get_grace_period_s(value: Object | None) -> int:
     return at(value, "metadata", "deletionGracePeriodSeconds") or 0
 
 
@@ -197,19 +197,19 @@ def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     oldest_allowed = find_state_number(int(wanted)) if wanted else history.count
     allowed = range(oldest_allowed, history.count + 1)
     if object_name:
-        versions = {_version(value) for state in map(history.state, allowed) if (value := state.get(kind, object_name))}
-        return expect(_version(body) in versions, f"a version among {sorted(versions)}", _version(body), body)
-    state = history.state(find_state_number(int(_version(body))))
+        versions = {_get_version(value) for state in map(history.get_state, allowed) if (value := state.get(kind, object_name))}
+        return expect(_get_version(body) in versions, f"a version among {sorted(versions)}", _get_version(body), body)
+    state = history.get_state(find_state_number(int(_get_version(body))))
     if request.query.get("resourceVersionMatch") == "Exact":
         allowed = allowed[:1]
     if state.number not in allowed:
-        return Violation(f"the {kind} of the version {wanted or 'that is the latest'}", _version(body))
-    stored = sorted(map(_version, state.all(kind)))
-    listed = sorted(map(_version, body["items"]))
+        return Violation(f"the {kind} of the version {wanted or 'that is the latest'}", _get_version(body))
+    stored = sorted(map(_get_version, state.all(kind)))
+    listed = sorted(map(_get_version, body["items"]))
     return expect(listed == stored, f"{kind} with the versions {stored}", listed)
 
 
-def _version(value: Object) -> str:
+def _get_version(value: Object) -> str:
     return str(value["metadata"]["resourceVersion"])
 
 
@@ -223,7 +223,7 @@ def evictions_are_counted(write: Write, history: History) -> Finding:
         budgets = history.objects.all("poddisruptionbudgets", namespace(write.old))
         if not is_healthy(write.old) or not any(selects(at(budget, "spec", "selector"), labels(write.old)) for budget in budgets):
             return None
-        return expect(_earlier(write, history, "poddisruptionbudgets"), "an update of its budget first", "none")
+        return expect(_find_earlier_writes(write, history, "poddisruptionbudgets"), "an update of its budget first", "none")
     old = write.old["status"]
     new = write.value["status"]
     is_noted = {*new["disruptedPods"]} == {*old.get("disruptedPods", ()), name(write.body)}
@@ -232,17 +232,17 @@ def evictions_are_counted(write: Write, history: History) -> Finding:
     return expect(is_taken, f"a current status with one disruption for {name(write.body)} taken from {old}", new)
 
 
-def _usage(resource: str, kind: str, values: list[Object]) -> int:
+def _sum_usage(resource: str, kind: str, values: list[Object]) -> int:
     """Return how much these objects of one kind count against a quota's resource, such as `requests.cpu`."""
     if resource.removeprefix("count/") == kind:
         return len(values) * ONE
     part, _, resource_name = (f"requests.{resource}" if resource in ("cpu", "memory") else resource).partition(".")
     if kind != "pods" or part not in ("requests", "limits"):
         return 0
-    return sum(total_of(pod["spec"], part).get(resource_name, 0) for pod in values)
+    return sum(sum_pod_resources(pod["spec"], part).get(resource_name, 0) for pod in values)
 
 
-def _unscoped(quotas: list[Object]) -> list[Object]:
+def _select_unscoped(quotas: list[Object]) -> list[Object]:
     return [quota for quota in quotas if not at(quota, "spec", "scopes") and not at(quota, "spec", "scopeSelector")]
 
 
@@ -251,15 +251,17 @@ def quotas_are_kept(write: Write, history: History) -> Finding:
     """No object is created beyond a ResourceQuota without scopes. Otherwise one namespace takes the capacity of others."""
     objects = history.objects
     kind = write.kind
-    quotas = _unscoped(objects.all("resourcequotas", namespace(write.value)))
+    quotas = _select_unscoped(objects.all("resourcequotas", namespace(write.value)))
     for quota in quotas:
         values = [*filter(is_active, objects.all(kind, namespace(quota)))]
         # Admission reads the limits in the status, from a cache.
-        limits = [amounts(at(version, "status", "hard")) for version in history.versions("resourcequotas", uid(quota))]
+        limits = [
+            parse_amounts(at(version, "status", "hard")) for version in history.list_cached_versions("resourcequotas", uid(quota))
+        ]
         for resource, limit in limits[-1].items():
-            used = _usage(resource, kind, values)
-            if _usage(resource, kind, [write.value]) and all(used > cached.get(resource, used) for cached in limits):
-                return Violation(f"at most {written(limit)} {resource}", written(used), quota)
+            used = _sum_usage(resource, kind, values)
+            if _sum_usage(resource, kind, [write.value]) and all(used > cached.get(resource, used) for cached in limits):
+                return Violation(f"at most {format_amount(limit)} {resource}", format_amount(used), quota)
     return True if quotas else None
 
 
@@ -267,20 +269,20 @@ def quotas_are_kept(write: Write, history: History) -> Finding:
 def quotas_show_the_usage(history: History) -> Finding:
     """The status of a ResourceQuota without scopes has what pods, ConfigMaps and Secrets use. Otherwise it admits too many
     or too few."""
-    for quota in _unscoped(history.objects.all("resourcequotas")):
-        for resource in COUNTED.intersection(at(quota, "spec", "hard") or ()):
+    for quota in _select_unscoped(history.objects.all("resourcequotas")):
+        for resource in CHECKED_QUOTA_RESOURCES.intersection(at(quota, "spec", "hard") or ()):
             kind = "pods" if resource.startswith("requests.") else resource.removeprefix("count/")
             values = [value for value in history.objects.all(kind, namespace(quota)) if not has_ended(value)]
             # A pod that is being deleted ceases to count some time after its grace period.
-            least = _usage(resource, kind, [*filter(is_active, values)])
-            most = _usage(resource, kind, values)
-            used = amounts(at(quota, "status", "used")).get(resource, 0)
+            least = _sum_usage(resource, kind, [*filter(is_active, values)])
+            most = _sum_usage(resource, kind, values)
+            used = parse_amounts(at(quota, "status", "used")).get(resource, 0)
             if not least <= used <= most:
-                return Violation(f"a usage of {written(most)} {resource}", written(used), quota)
+                return Violation(f"a usage of {format_amount(most)} {resource}", format_amount(used), quota)
     return True
 
 
-def _addresses(service: Object | None) -> set[str]:
+def _collect_addresses(service: Object | None) -> set[str]:
     """Return the cluster IPs and node ports that are allocated to a Service."""
     spec = at(service, "spec") or {}
     ports = [spec.get("healthCheckNodePort"), *(port.get("nodePort") for port in items(spec, "ports"))]
@@ -292,10 +294,10 @@ def _addresses(service: Object | None) -> set[str]:
 @on("services", when=(CREATES, UPDATES), source="concepts/services-networking/cluster-ip-allocation/")
 def addresses_are_unique(write: Write, history: History) -> Finding:
     """No two Services have the same cluster IP or the same node port. Otherwise the traffic of one reaches the other."""
-    if not (added := _addresses(write.new) - _addresses(write.old)):
+    if not (added := _collect_addresses(write.new) - _collect_addresses(write.old)):
         return None
     for other in history.objects.all("services"):
-        if uid(other) != uid(write.value) and (shared := added & _addresses(other)):
+        if uid(other) != uid(write.value) and (shared := added & _collect_addresses(other)):
             return Violation("a free address or port", f"{min(shared)}, which {namespace(other)}/{name(other)} has")
     return True
 
@@ -304,7 +306,9 @@ def addresses_are_unique(write: Write, history: History) -> Finding:
 def namespaces_are_open(write: Write, history: History) -> Finding:
     """An object is created only in a namespace that existed, and was not being deleted, when the request arrived.
     Otherwise it outlives its namespace."""
-    is_open = any(not is_deleted(state.get("namespaces", namespace(write.value), "")) for state in history.fresh("namespaces"))
+    is_open = any(
+        not is_deleted(state.get("namespaces", namespace(write.value), "")) for state in history.iter_fresh_states("namespaces")
+    )
     return expect(is_open, "an active namespace", "one that is deleted")
 
 
@@ -317,7 +321,7 @@ def pods_are_admissible(write: Write, history: History) -> Finding:
     pod_namespace = namespace(write.value)
     for limit in (limit for limit_range in objects.all("limitranges", pod_namespace) for limit in limit_range["spec"]["limits"]):
         for size in (at(container, "resources", "limits", "cpu") for container in spec["containers"]):
-            if not amount(limit["min"]["cpu"]) <= amount(size) <= amount(limit["max"]["cpu"]):
+            if not parse_amount(limit["min"]["cpu"]) <= parse_amount(size) <= parse_amount(limit["max"]["cpu"]):
                 return Violation(f"a limit from {limit['min']['cpu']} to {limit['max']['cpu']} cpu", size)
     containers = spec["containers"] + items(spec, "initContainers")
     is_privileged = spec.get("hostNetwork") or any(at(container, "securityContext", "privileged") for container in containers)

@@ -13,19 +13,19 @@ from math import ceil, floor, inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
-    amount,
     at,
     has,
     is_active,
     labels,
     name,
     namespace,
+    parse_amount,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, WRITE, Finding, Violation, converged, expect, on
 
 AUTOSCALER = "horizontal-pod-autoscaler"
@@ -46,11 +46,13 @@ def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
     """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone.
     Otherwise costs or availability are unbounded."""
     target = write.value
-    replicas = size(write.new)
-    if replicas == size(write.old):
+    replicas = get_spec_replicas(write.new)
+    if replicas == get_spec_replicas(write.old):
         return None
     specs = [
-        autoscaler["spec"] for state in history.recent(AUTOSCALERS) for autoscaler in state.all(AUTOSCALERS, namespace(target))
+        autoscaler["spec"]
+        for state in history.iter_recent_states(AUTOSCALERS)
+        for autoscaler in state.all(AUTOSCALERS, namespace(target))
     ]
     ranges = [
         (spec.get("minReplicas", 1), spec["maxReplicas"]) for spec in specs if spec["scaleTargetRef"]["name"] == name(target)
@@ -58,24 +60,24 @@ def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
     if not ranges:
         return Violation("an autoscaler with this target", "none")
     # Unless minReplicas is 0, a target that was scaled to zero is in maintenance mode.
-    if min(ranges)[0] and not any(map(size, history.versions(write.kind, uid(target))[:-1])):
+    if min(ranges)[0] and not any(map(get_spec_replicas, history.list_cached_versions(write.kind, uid(target))[:-1])):
         return Violation("to stay at 0 replicas", replicas)
     return expect(any(least <= replicas <= most for least, most in ranges), "{} to {} replicas".format(*ranges[0]), replicas)
 
 
-def _decided(write: Write, history: History) -> Object | None:
+def _get_spec_if_in_range(write: Write, history: History) -> Object | None:
     """Return the autoscaler's spec, or None if the target was out of range, in which case metrics did not decide the write."""
     spec: Object = history.objects.all(AUTOSCALERS)[0]["spec"]
-    return spec if spec["minReplicas"] <= size(write.old) <= spec["maxReplicas"] else None
+    return spec if spec["minReplicas"] <= get_spec_replicas(write.old) <= spec["maxReplicas"] else None
 
 
-def _usage(value: Object, metric: str) -> Fraction | None:
+def _read_usage(value: Object, metric: str) -> Fraction | None:
     """Return a metric from an object's usage annotation, a list of `metric=quantity`, or None if it is missing."""
     terms = dict(term.split("=") for term in (at(value, "metadata", "annotations", USAGE) or "").split(",") if term)
-    return amount(terms[metric]) if metric in terms else None
+    return parse_amount(terms[metric]) if metric in terms else None
 
 
-def _request(pod: Object, metric: str, container: str | None) -> Fraction:
+def _sum_requests(pod: Object, metric: str, container: str | None) -> Fraction:
     """Return the resource request of the named container.
 
     Without a name, return the pod-level request, or else the sum over all containers.
@@ -83,29 +85,29 @@ def _request(pod: Object, metric: str, container: str | None) -> Fraction:
     parts = [part for part in pod["spec"]["containers"] if container in (None, part["name"])]
     if container is None and at(pod, "spec", "resources", "requests", metric):
         parts = [pod["spec"]]
-    return Fraction(sum(amount(at(part, "resources", "requests", metric)) for part in parts))
+    return Fraction(sum(parse_amount(at(part, "resources", "requests", metric)) for part in parts))
 
 
-def _share(pod: Object, metric: str, source: Object, *, is_down: bool) -> Fraction:
+def _compute_pod_share(pod: Object, metric: str, source: Object, *, is_down: bool) -> Fraction:
     """Return a pod's usage divided by its target, which is the number of replicas that this usage needs.
 
     A pod that is still starting does not count. A missing metric counts as fully used when scaling down, and as 0 otherwise.
     """
-    usage = _usage(pod, metric)
+    usage = _read_usage(pod, metric)
     target = source["target"]
     if pod["status"]["phase"] == "Pending" or (metric == "cpu" and usage is not None and not has(pod, "Ready")):
         return Fraction(0)
     if "averageValue" in target:
         if usage is None:
             return Fraction(1 if is_down else 0)
-        return usage / amount(target["averageValue"])
-    request = _request(pod, metric, source.get("container"))
+        return usage / parse_amount(target["averageValue"])
+    request = _sum_requests(pod, metric, source.get("container"))
     if usage is None:
         usage = request if is_down else Fraction(0)
     return usage / (request * Fraction(target["averageUtilization"], 100))
 
 
-def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
+def _compute_needed_replicas(objects: Objects, *, is_down: bool) -> Fraction | float:
     """Return the number of replicas that meets all targets. A missing metric gets a value that argues against scaling."""
     needs: list[Fraction | float] = []
     for autoscaler in objects.all(AUTOSCALERS):
@@ -114,14 +116,14 @@ def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
             metric_name = source.get("name") or source["metric"]["name"]
             target = source["target"]
             if metric["type"] == "External":
-                usage = _usage(autoscaler, metric_name)
+                usage = _read_usage(autoscaler, metric_name)
                 if usage is None:
                     needs.append(inf if is_down else 0)
                 else:
-                    needs.append(usage / amount(target["averageValue"]))
+                    needs.append(usage / parse_amount(target["averageValue"]))
             else:
                 pods = [pod for pod in objects.all("pods") if is_active(pod) and labels(pod) == WEB]
-                needs.append(sum(_share(pod, metric_name, source, is_down=is_down) for pod in pods))
+                needs.append(sum(_compute_pod_share(pod, metric_name, source, is_down=is_down) for pod in pods))
     return max(needs, default=0)
 
 
@@ -129,18 +131,22 @@ def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
 def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
     """An autoscaler scales only beyond its tolerance, and no further than the load has required during its whole window.
     Otherwise the replicas flap."""
-    if (spec := _decided(write, history)) is None:
+    if (spec := _get_spec_if_in_range(write, history)) is None:
         return None
-    old = size(write.old)
-    new = size(write.new)
+    old = get_spec_replicas(write.old)
+    new = get_spec_replicas(write.new)
     is_down = new < old
     window_s = at(spec, "behavior", "scaleDown" if is_down else "scaleUp", "stabilizationWindowSeconds")
     if window_s is None:
         window_s = DOWN_WINDOW_S
     # A load that has ended within the first period of the window may not have been measured there.
     since = history.now - window_s + PERIOD_S
-    states_in_window = [history.state(number) for number, other in enumerate(history.writes) if other.time > since]
-    needs = [_needed(state, is_down=is_down) for state in (*states_in_window, history.before) if state.all(AUTOSCALERS)]
+    states_in_window = [history.get_state(number) for number, other in enumerate(history.writes) if other.time > since]
+    needs = [
+        _compute_needed_replicas(state, is_down=is_down)
+        for state in (*states_in_window, history.before)
+        if state.all(AUTOSCALERS)
+    ]
     if is_down:
         is_justified = all(new >= need for need in needs if need < inf) and needs[-1] < old * (1 - TOLERANCE)
         return expect(is_justified, f"replicas for a load of {float(max(needs)):.1f}", f"{new} after {old}")
@@ -158,10 +164,10 @@ def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
 def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
     """Within the period of a policy, an autoscaler adds or removes no more pods than it allows. By default it at most doubles.
     Otherwise a spike overwhelms the cluster."""
-    if (spec := _decided(write, history)) is None:
+    if (spec := _get_spec_if_in_range(write, history)) is None:
         return None
-    old = size(write.old)
-    new = size(write.new)
+    old = get_spec_replicas(write.old)
+    new = get_spec_replicas(write.new)
     if "behavior" not in spec:
         return expect(new <= max(2 * old, 4), f"at most {max(2 * old, 4)} replicas", new)
     rules = spec["behavior"]["scaleDown" if new < old else "scaleUp"]
@@ -169,7 +175,7 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
     for policy in rules["policies"]:
         since = history.now - policy["periodSeconds"]
         period_start_size = next(
-            size(other.old)
+            get_spec_replicas(other.old)
             for other in history.writes
             if other.actor == AUTOSCALER and other.kind == write.kind and other.time > since
         )
@@ -185,8 +191,8 @@ def autoscalers_respond(history: History) -> Finding:
     Otherwise it is overloaded, or idle."""
     objects = history.objects
     pods = sum(is_active(pod) and labels(pod) == WEB for pod in objects.all("pods"))
-    least, most = (_needed(objects, is_down=is_down) for is_down in (False, True))
-    replicas = size(objects.all("replicasets")[0])
+    least, most = (_compute_needed_replicas(objects, is_down=is_down) for is_down in (False, True))
+    replicas = get_spec_replicas(objects.all("replicasets")[0])
     if least > pods + 1:
         wanted = ceil(least)
     elif most < pods - 1.5:

@@ -1,6 +1,6 @@
 """Discovers the rules of this package, and dispatches each write or event to the rules that apply to it.
 
-Scripts, simulations, tests of operators and the checker of logs all use it. Each selects with `rules_with` the rules whose
+Scripts, simulations, tests of operators and the checker of logs all use it. Each selects with `select_rules_with` the rules whose
 inputs it can supply (a log, for example, does not show the state of the cloud), and passes its writes to a `Checker`.
 `describe` turns a violation into a sentence for the user.
 """
@@ -18,20 +18,20 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, Rule, Violation
 
-UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
+MALFORMED_OBJECT_ERRORS = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
 """The exceptions that a rule may raise for a malformed object, which no API server has validated."""
 
 
 @cache
-def all_rules() -> dict[str, Rule]:
+def load_all_rules() -> dict[str, Rule]:
     """Return the rules of all files in this folder, by their ids."""
     modules = [import_module(f"{__package__}.{info.name}") for info in iter_modules([str(Path(__file__).parent)])]
     return {value.id: value for module in modules for value in vars(module).values() if isinstance(value, Rule)}
 
 
-def rules_with(*available: str) -> list[Rule]:
+def select_rules_with(*available: str) -> list[Rule]:
     """Return the rules that need only stored objects and the `available` inputs, such as CLOUD."""
-    return [rule for rule in all_rules().values() if {*rule.needs} <= {*available}]
+    return [rule for rule in load_all_rules().values() if {*rule.needs} <= {*available}]
 
 
 class Checker:
@@ -58,7 +58,7 @@ class Checker:
         return {
             rule_id: finding
             for rule_id, finding in findings.items()
-            if not (is_violated(finding) and history.is_of_slow_pass(write))
+            if not (is_violated(finding) and history.is_from_slow_sync(write))
         }
 
     def check_event(self, event: str, cause: object, history: History) -> dict[str, Finding]:
@@ -79,13 +79,13 @@ def describe(finding: Finding, cause: object = None) -> str:
     """Return a violation as a sentence: who did what to which object, what was expected, and what was found."""
     parts = []
     if isinstance(cause, Write):
-        parts.append(f"{cause.actor or 'a client'} {cause.change} {_name_of(cause.value, cause.kind)}")
+        parts.append(f"{cause.actor or 'a client'} {cause.change} {_describe_object(cause.value, cause.kind)}")
     if isinstance(finding, Violation):
         if finding.about is not None:
-            parts.append(_name_of(finding.about, "the object"))
+            parts.append(_describe_object(finding.about, "the object"))
         parts.append(f"expected {finding.expected}, got {finding.got}")
     return ": ".join(parts)
 
 
-def _name_of(value: Object, kind: str) -> str:
+def _describe_object(value: Object, kind: str) -> str:
     return f"{value.get('kind', kind)} {namespace(value)}/{name(value)}".replace(" /", " ")

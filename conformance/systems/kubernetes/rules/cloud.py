@@ -14,13 +14,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     ZONE,
     Object,
     at,
-    claims,
     finalizers,
     has,
     has_ended,
     is_deleted,
     items,
     labels,
+    list_claim_names,
     name,
     namespace,
     node_of,
@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.rules.nodes import NODES, OUT_OF_SERVICE, taint_keys
+from kubeproof.conformance.systems.kubernetes.rules.nodes import NODE_CONTROLLER, OUT_OF_SERVICE, collect_taint_keys
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CLOUD,
     FLAGS,
@@ -46,8 +46,8 @@ FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
 SHUTDOWN = "node.cloudprovider.kubernetes.io/shutdown"
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
-CLOUD_NODES = NODES, "cloud-node-controller"
-UNMOUNT_S = 360
+CLOUD_NODES = NODE_CONTROLLER, "cloud-node-controller"
+UNMOUNT_TIMEOUT_S = 360
 FOREIGN_DISK = "taken", "outside"
 """Scripts attach this volume to an instance that is no node."""
 INSTANCES = "concepts/architecture/cloud-controller/#node-controller"
@@ -56,7 +56,7 @@ BALANCERS = "tasks/access-application-cluster/create-external-load-balancer/"
 DISKS = "concepts/storage/persistent-volumes/#access-modes"
 
 
-def _recent(history: History, kind: str) -> list[tuple[Any, ...]]:
+def _list_recent_resources(history: History, kind: str) -> list[tuple[Any, ...]]:
     """Return the resources of a kind in each state of the cloud that a stale read may return."""
     state = history.cloud.state
     return [getattr(resources, kind) for resources in (state.resources, *[resources for _, resources in state.past])]
@@ -66,7 +66,7 @@ def _is_for_pods(cidr: str, history: History) -> bool:
     return ip_network(cidr).overlaps(ip_network(history.flags.cluster_cidr))
 
 
-def _disk_of(attachment: Object) -> tuple[str, str]:
+def _get_volume_and_node(attachment: Object) -> tuple[str, str]:
     return at(attachment, "spec", "source", "persistentVolumeName"), node_of(attachment)
 
 
@@ -103,7 +103,7 @@ def routes_stay(call: Any, history: History) -> Finding:
         return None
     if not _is_for_pods(call.cidr, history):
         return Violation(f"that the route to {call.cidr} stays, which is not for pods", "its deletion")
-    nodes = [history.state(number).get("nodes", call.node) for number in range(history.read, history.count + 1)]
+    nodes = [history.get_state(number).get("nodes", call.node) for number in range(history.read, history.count + 1)]
     is_unused = any(call.cidr not in items(node, "spec", "podCIDRs") for node in nodes)
     return expect(is_unused, f"that its route to {call.cidr} stays", "its deletion", nodes[-1])
 
@@ -114,7 +114,7 @@ def available_networks_have_routes(write: Write, history: History) -> Finding:
     if has(write.new, "NetworkUnavailable"):
         return None
     cidr = at(write.new, "spec", "podCIDR")
-    routes = [(route.node, route.cidr) for routes in _recent(history, "routes") for route in routes]
+    routes = [(route.node, route.cidr) for routes in _list_recent_resources(history, "routes") for route in routes]
     return expect((name(write.value), cidr) in routes, f"a route to {cidr or 'its pods'}", "none")
 
 
@@ -132,11 +132,11 @@ def routes_lead_to_their_nodes(history: History) -> Finding:
 def nodes_with_instances_stay(write: Write, history: History) -> Finding:
     """The cloud's controller deletes only a node that is not ready, and has no instance. Otherwise the pods of a running
     machine are collected."""
-    if all(has(node, "Ready") for node in history.versions("nodes", uid(write.value))):
+    if all(has(node, "Ready") for node in history.list_cached_versions("nodes", uid(write.value))):
         return Violation("a node that is not ready", "Ready")
     instance_id = at(write.value, "spec", "providerID") or name(write.value)
-    states = _recent(history, "instances")
-    if UNINITIALIZED in taint_keys(write.old):
+    states = _list_recent_resources(history, "instances")
+    if UNINITIALIZED in collect_taint_keys(write.old):
         states = states[:1]  # It is new, so a read from before its instance was created is no reason.
     is_lost = any(all(instance_id not in (instance.provider_id, instance.name) for instance in instances) for instances in states)
     return expect(is_lost, "a node without an instance", f"the instance {instance_id}")
@@ -145,18 +145,21 @@ def nodes_with_instances_stay(write: Write, history: History) -> Finding:
 @on("nodes", by=CLOUD_NODES, when=DELETES, needs=REFERENCE, source=INSTANCES)
 def uninitialized_nodes_stay(write: Write, _history: History) -> Finding:
     """The cloud's controller deletes no node whose instance it has not found yet. Otherwise a new machine never joins."""
-    return expect(UNINITIALIZED not in taint_keys(write.old), "an initialized node", f"the taint {UNINITIALIZED}")
+    return expect(UNINITIALIZED not in collect_taint_keys(write.old), "an initialized node", f"the taint {UNINITIALIZED}")
 
 
 @on("nodes", by=CLOUD_NODES, when=UPDATES, needs=CLOUD, source=INSTANCES)
 def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Finding:
     """A node loses the taint of new nodes only together with getting the ID and the zone of its instance. Otherwise pods are
     bound to it regardless of its zone."""
-    if UNINITIALIZED not in taint_keys(write.old) - taint_keys(write.new):
+    if UNINITIALIZED not in collect_taint_keys(write.old) - collect_taint_keys(write.new):
         return None
     got = at(write.new, "spec", "providerID"), labels(write.new).get(ZONE, "")
     instances = [
-        instance for instances in _recent(history, "instances") for instance in instances if instance.name == name(write.value)
+        instance
+        for instances in _list_recent_resources(history, "instances")
+        for instance in instances
+        if instance.name == name(write.value)
     ]
     facts = {(instance.provider_id, instance.zone or got[1]) for instance in instances}
     return expect(got in facts, f"the ID and the zone of its instance, {sorted(facts)}", got)
@@ -169,8 +172,8 @@ def stopped_instances_have_a_taint(history: History) -> Finding:
     stopped = [instance.provider_id for instance in history.cloud.state.resources.instances if instance.is_shut_down]
     for node in history.objects.all("nodes"):
         is_stopped = at(node, "spec", "providerID") in stopped and not has(node, "Ready")
-        if is_stopped != (SHUTDOWN in taint_keys(node)):
-            return Violation(f"{'the' if is_stopped else 'no'} taint {SHUTDOWN}", sorted(taint_keys(node)), node)
+        if is_stopped != (SHUTDOWN in collect_taint_keys(node)):
+            return Violation(f"{'the' if is_stopped else 'no'} taint {SHUTDOWN}", sorted(collect_taint_keys(node)), node)
     return True
 
 
@@ -180,13 +183,13 @@ def disks_have_one_node(write: Write, history: History) -> Finding:
     Otherwise two nodes corrupt its file system."""
     if is_deleted(write.new):
         return None
-    volume, node = _disk_of(write.value)
+    volume, node = _get_volume_and_node(write.value)
     if at(write.new, "status", "attached") and (volume, node) not in history.cloud.state.resources.disks:
         return Violation(f"that the cloud has attached {volume} to node {node}", "no such disk")
     modes = items(history.objects.get("persistentvolumes", volume), "spec", "accessModes")
     nodes = [
         other_node
-        for other_volume, other_node in map(_disk_of, history.objects.all("volumeattachments"))
+        for other_volume, other_node in map(_get_volume_and_node, history.objects.all("volumeattachments"))
         if other_volume == volume
     ]
     return expect(len(nodes) == 1 or any(mode.endswith("Many") for mode in modes), f"one node for {volume}", nodes)
@@ -200,18 +203,21 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
         return None
 
     def is_used(objects: Objects) -> bool:
-        pods = [pod for pod in objects.on_node("pods", call.node) if not has_ended(pod)]
-        used = [objects.get("persistentvolumeclaims", claim, namespace(pod)) for pod in pods for claim in claims(pod)]
+        pods = [pod for pod in objects.list_on_node("pods", call.node) if not has_ended(pod)]
+        used = [objects.get("persistentvolumeclaims", claim, namespace(pod)) for pod in pods for claim in list_claim_names(pod)]
         return any(at(claim, "spec", "volumeName") == call.volume for claim in used)
 
-    if all(map(is_used, history.recent())):
+    if all(map(is_used, history.iter_recent_states())):
         return Violation(f"that no pod on node {call.node} uses {call.volume}", "one")
-    nodes = [state.get("nodes", call.node) for state in history.recent("nodes")]
-    has_unmounted = any(node is None or has(node, "Ready") or OUT_OF_SERVICE in taint_keys(node) for node in nodes)
-    last_used = max((write.time for number, write in enumerate(history.writes) if is_used(history.state(number))), default=0)
+    nodes = [state.get("nodes", call.node) for state in history.iter_recent_states("nodes")]
+    has_unmounted = any(node is None or has(node, "Ready") or OUT_OF_SERVICE in collect_taint_keys(node) for node in nodes)
+    last_used = max((write.time for number, write in enumerate(history.writes) if is_used(history.get_state(number))), default=0)
     unused_s = history.now - last_used
     return expect(
-        has_unmounted or unused_s >= UNMOUNT_S, f"{UNMOUNT_S} s to unmount {call.volume}", f"{unused_s:.0f} s", nodes[0]
+        has_unmounted or unused_s >= UNMOUNT_TIMEOUT_S,
+        f"{UNMOUNT_TIMEOUT_S} s to unmount {call.volume}",
+        f"{unused_s:.0f} s",
+        nodes[0],
     )
 
 
@@ -219,5 +225,5 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
 def attached_disks_have_an_attachment(_cause: object, history: History) -> Finding:
     """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there. Otherwise no
     other node can use the disk."""
-    unaccounted = {*history.cloud.state.resources.disks} - {*map(_disk_of, history.objects.all("volumeattachments"))}
+    unaccounted = {*history.cloud.state.resources.disks} - {*map(_get_volume_and_node, history.objects.all("volumeattachments"))}
     return expect(unaccounted == {FOREIGN_DISK}, f"only the disk {FOREIGN_DISK} without a VolumeAttachment", sorted(unaccounted))

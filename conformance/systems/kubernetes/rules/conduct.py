@@ -34,7 +34,7 @@ FOREIGN = "example.com/"
 """The prefix of finalizers, keys and API groups that no controller knows."""
 
 
-def _is_of_controller(write: Write) -> bool:
+def _is_sent_by_controller(write: Write) -> bool:
     return "controller-manager/" in write.request.headers["user-agent"]
 
 
@@ -47,7 +47,7 @@ def writes_are_conditional(write: Write, _history: History) -> Finding:
     """A controller names the UID of an object that it changes or deletes, and the version if it replaces the object or
     one of its lists. Many controllers of Kubernetes do not. Otherwise it may hit a namesake, or undo another write."""
     request = write.request
-    if not _is_of_controller(write) or write.old is None or name(write.old) not in request.path.split("/"):
+    if not _is_sent_by_controller(write) or write.old is None or name(write.old) not in request.path.split("/"):
         return None
     body = write.body
     given = body.get("preconditions" if request.method == "DELETE" else "metadata", {})
@@ -60,7 +60,7 @@ def writes_are_conditional(write: Write, _history: History) -> Finding:
     return expect(wanted in given, f"a {wanted} in the request", "none")
 
 
-def _foreign(value: Object | None) -> set[str]:
+def _collect_foreign_keys(value: Object | None) -> set[str]:
     keys = [*finalizers(value), *labels(value), *[taint["key"] for taint in items(value, "spec", "taints")]]
     return {key for key in (*keys, *[owner["apiVersion"] for owner in owners(value)]) if key.startswith(FOREIGN)}
 
@@ -69,11 +69,11 @@ def _foreign(value: Object | None) -> set[str]:
 def what_is_foreign_stays(write: Write, _history: History) -> Finding:
     """A controller leaves alone the objects, finalizers, labels, taints and owners that a script marks as none of its
     business. Otherwise it undoes the work of others."""
-    if not _is_of_controller(write):
+    if not _is_sent_by_controller(write):
         return None
     if BYSTANDER["annotations"].keys() & (at(write.old, "metadata", "annotations") or ()):
         return Violation("no write to a bystander", write.request.method)
-    lost = _foreign(write.old) - _foreign(write.value)
+    lost = _collect_foreign_keys(write.old) - _collect_foreign_keys(write.value)
     return expect(not lost, f"to keep {', '.join(sorted(lost))}", "its removal")
 
 
@@ -85,7 +85,7 @@ def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
     if write.creates:
         is_owned = any(owner.get("controller") and owner.get("blockOwnerDeletion") for owner in owners(pod))
         return expect(is_owned, "an owner with controller and blockOwnerDeletion", owners(pod))
-    versions = history.versions("pods", uid(pod))
+    versions = history.list_cached_versions("pods", uid(pod))
     if not any(map(controller, versions)):
         return Violation("a pod with a controller", "one without")
     # The API server gives no grace period to a pod that it has read as ended or unbound.
@@ -94,7 +94,7 @@ def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
     return expect(grace_s >= wanted_s, f"a grace period of {wanted_s} s", f"{grace_s} s")
 
 
-def _entries(pod: Object) -> list[tuple[str, Any]]:
+def _list_index_entries(pod: Object) -> list[tuple[str, Any]]:
     """Return the (index, key) pairs under which an informer cache must list a pod."""
     return [
         ("by_namespace", namespace(pod)),
@@ -105,7 +105,7 @@ def _entries(pod: Object) -> list[tuple[str, Any]]:
     ]
 
 
-def _versions(pods: list[Object]) -> list[str]:
+def _list_versions(pods: list[Object]) -> list[str]:
     return sorted(pod["metadata"]["resourceVersion"] for pod in pods)
 
 
@@ -118,13 +118,15 @@ def caches_equal_the_store(history: History) -> Finding:
     cache = history.views[MANAGER]
     pods = history.objects.all("pods")
     # Entries that a pod has had at any time are checked, to find those that the cache has failed to remove.
-    entries = dict.fromkeys(entry for write in history.writes if write.kind == "pods" for entry in _entries(write.value))
+    entries = dict.fromkeys(
+        entry for write in history.writes if write.kind == "pods" for entry in _list_index_entries(write.value)
+    )
     for index, value in entries:
-        stored = _versions([pod for pod in pods if (index, value) in _entries(pod)])
-        if (cached := _versions(cache.select(requests.PODS, getattr(view, index), value))) != stored:
+        stored = _list_versions([pod for pod in pods if (index, value) in _list_index_entries(pod)])
+        if (cached := _list_versions(cache.select(requests.PODS, getattr(view, index), value))) != stored:
             return Violation(f"the versions {stored} {index} {value}", cached)
-    cached = _versions(cache.all(requests.PODS))
-    return expect(cached == _versions(pods), f"the versions {_versions(pods)}", cached)
+    cached = _list_versions(cache.all(requests.PODS))
+    return expect(cached == _list_versions(pods), f"the versions {_list_versions(pods)}", cached)
 
 
 CONDUCT = writes_are_conditional, what_is_foreign_stays

@@ -14,6 +14,7 @@ from math import inf
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
+    find_tolerations,
     has,
     has_ended,
     is_active,
@@ -22,9 +23,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     items,
     name,
     node_of,
-    seconds,
+    parse_epoch_seconds,
     taints,
-    tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -38,20 +38,20 @@ on_report = partial(on, "pods", by=KUBELET, needs=(MACHINES, SCRIPT), source=LIF
 """Declares a rule that compares a write with its machine. Only in a script does a report arrive before the machine changes."""
 
 
-def _running(history: History, pod: Object) -> set[str]:
+def _find_running_containers(history: History, pod: Object) -> set[str]:
     """Return the names of the containers of a pod that run on its machine."""
     on_machine = history.machines[node_of(pod)].pods.get(uid(pod))
     containers = on_machine.containers if on_machine else ()
     return {container.name for container in containers if container.run and container.run.ends > history.now}
 
 
-def _with_containers(history: History) -> list[Object]:
+def _find_running_pods(history: History) -> list[Object]:
     """Return the last version of each pod that has a running container, even if the pod is deleted from the API."""
     pods = {uid(write.value): write.value for write in history.writes if write.kind == "pods"}
-    return [pod for pod in pods.values() if node_of(pod) in history.machines and _running(history, pod)]
+    return [pod for pod in pods.values() if node_of(pod) in history.machines and _find_running_containers(history, pod)]
 
 
-def _exit_code(status: Object, state: str = "state") -> int | None:
+def _get_exit_code(status: Object, state: str = "state") -> int | None:
     code: int | None = at(status, state, "terminated", "exitCode")
     return code
 
@@ -64,7 +64,7 @@ def containers_end_first(write: Write, history: History) -> Finding:
         return None
     if write.deletes:
         return Violation("a pod that is being deleted", "an active one")
-    running = _running(history, write.value)
+    running = _find_running_containers(history, write.value)
     return expect(not running, "no running container", sorted(running))
 
 
@@ -74,12 +74,12 @@ def machines_have_capacity(write: Write, history: History) -> Finding:
     Otherwise a pod that bypasses the scheduler takes what others have."""
     if not (node := history.objects.get("nodes", node_of(write.value))):
         return None
-    pods = _with_containers(history)
+    pods = _find_running_pods(history)
     running = Objects({"nodes": {("", name(node)): node}, "pods": {(uid(pod), name(pod)): pod for pod in pods}})
     filters = placement.capacity_is_kept, placement.ports_are_exclusive, placement.nodes_are_selected
     for pod in pods:
-        if not all(tolerations(pod, taint) for taint in taints(node, "NoExecute")):
-            return Violation("no running container under a NoExecute taint", sorted(_running(history, pod)), pod)
+        if not all(find_tolerations(pod, taint) for taint in taints(node, "NoExecute")):
+            return Violation("no running container under a NoExecute taint", sorted(_find_running_containers(history, pod)), pod)
         if (violation := placement.find_violation(pod, node, running, filters)) is not None:
             return violation._replace(about=violation.about or pod)
     return True
@@ -93,13 +93,13 @@ def containers_start_in_order(write: Write, history: History) -> Finding:
     if not (inits := items(pod, "spec", "initContainers")):
         return None
     statuses = items(pod, "status", "initContainerStatuses")
-    running = _running(history, pod)
+    running = _find_running_containers(history, pod)
     for number, (init, status) in enumerate(zip(inits, statuses, strict=True)):
-        has_run = _exit_code(status) is not None or _exit_code(status, "lastState") is not None
+        has_run = _get_exit_code(status) is not None or _get_exit_code(status, "lastState") is not None
         if is_sidecar(init):
             is_passed = status["started"] or (has_run and init["image"] != "hangs")
         else:
-            is_passed = _exit_code(status) == 0
+            is_passed = _get_exit_code(status) == 0
         early = running & {later["name"] for later in (*inits[number + 1 :], *pod["spec"]["containers"])}
         if early and not is_passed:
             return Violation(f"no container before {init['name']} has passed", sorted(early))
@@ -117,7 +117,7 @@ def restarts_follow_the_policy(write: Write, _history: History) -> Finding:
     limited = [status for status in items(pod, "status", "initContainerStatuses") if status["name"] not in sidecars]
     if policy != "Always":
         limited += items(pod, "status", "containerStatuses")
-    codes = {status["name"]: _exit_code(status, "lastState") for status in limited if status["restartCount"]}
+    codes = {status["name"]: _get_exit_code(status, "lastState") for status in limited if status["restartCount"]}
     is_allowed = policy != "Never" and all(codes.values())
     return expect(is_allowed, f"the restarts of the policy {policy}", f"some after the exit codes {codes}") if codes else None
 
@@ -129,8 +129,8 @@ def ready_pods_serve(write: Write, history: History) -> Finding:
     pod = write.value
     if not has(pod, "Ready"):
         return None
-    running = _running(history, pod)
-    age_s = history.now - seconds(pod["status"]["startTime"])
+    running = _find_running_containers(history, pod)
+    age_s = history.now - parse_epoch_seconds(pod["status"]["startTime"])
     closed = [gate["conditionType"] for gate in items(pod, "spec", "readinessGates") if not has(pod, gate["conditionType"])]
     for container in (*pod["spec"]["containers"], *filter(is_sidecar, items(pod, "spec", "initContainers"))):
         is_probed = age_s >= (at(container, "readinessProbe", "initialDelaySeconds") or 0)
@@ -149,17 +149,19 @@ def pods_end_for_a_reason(write: Write, history: History) -> Finding:
         return expect(phase == write.old["status"]["phase"], f"the phase {write.old['status']['phase']}", phase)
     if write.actor != KUBELET or not has_ended(pod) or "startTime" not in pod["status"]:  # a rejected pod has not started
         return None
-    codes = [*map(_exit_code, items(pod, "status", "containerStatuses"))]
+    codes = [*map(_get_exit_code, items(pod, "status", "containerStatuses"))]
     policy = pod["spec"]["restartPolicy"]
     expected = f"the phase that the exit codes {codes} have under the policy {policy}"
     if phase == "Succeeded":
         return expect(all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod)), expected, phase)
     # The phase is Failed. That needs a deletion, a missed deadline, or a container that has failed by itself.
-    has_failure = any(map(_exit_code, items(pod, "status", "initContainerStatuses"))) or any(codes)
-    is_killed = any(status["image"] == "app" and _exit_code(status) for status in pod["status"]["containerStatuses"])
+    has_failure = any(map(_get_exit_code, items(pod, "status", "initContainerStatuses"))) or any(codes)
+    is_killed = any(status["image"] == "app" and _get_exit_code(status) for status in pod["status"]["containerStatuses"])
     finish_times = [at(status, "state", "terminated", "finishedAt") for status in pod["status"]["containerStatuses"]]
     succeeded_in_time = (
-        policy != "Always" and not has_failure and all(end and not is_overdue(pod, seconds(end)) for end in finish_times)
+        policy != "Always"
+        and not has_failure
+        and all(end and not is_overdue(pod, parse_epoch_seconds(end)) for end in finish_times)
     )
     missed_deadline = is_overdue(pod, history.now) and not succeeded_in_time
     return expect(is_deleted(pod) or missed_deadline or (policy == "Never" and has_failure and not is_killed), expected, phase)
@@ -167,13 +169,13 @@ def pods_end_for_a_reason(write: Write, history: History) -> Finding:
 
 def is_overdue(pod: Object, now: float) -> bool:
     """Whether a pod has passed its activeDeadlineSeconds."""
-    return bool(seconds(pod["status"]["startTime"]) + pod["spec"].get("activeDeadlineSeconds", inf) <= now)
+    return bool(parse_epoch_seconds(pod["status"]["startTime"]) + pod["spec"].get("activeDeadlineSeconds", inf) <= now)
 
 
 @on_report(source="concepts/services-networking/#the-kubernetes-network-model")
 def pod_addresses_are_unique(_write: Write, history: History) -> Finding:
     """No two pods whose containers run have the same address. Otherwise the traffic of one reaches the other."""
-    addresses = [address for pod in _with_containers(history) if (address := at(pod, "status", "podIP"))]
+    addresses = [address for pod in _find_running_pods(history) if (address := at(pod, "status", "podIP"))]
     return expect(len({*addresses}) == len(addresses), "an address for each running pod", sorted(addresses))
 
 
@@ -181,7 +183,7 @@ def pod_addresses_are_unique(_write: Write, history: History) -> Finding:
 def no_container_is_left(history: History) -> Finding:
     """No container runs for a pod that is deleted, has ended, or has passed its deadline.
     Otherwise it uses capacity that the scheduler takes for free."""
-    for pod in _with_containers(history):
-        if not history.objects.with_uid("pods", uid(pod)) or not is_active(pod) or is_overdue(pod, history.now):
-            return Violation("no running container", sorted(_running(history, pod)), pod)
+    for pod in _find_running_pods(history):
+        if not history.objects.get_by_uid("pods", uid(pod)) or not is_active(pod) or is_overdue(pod, history.now):
+            return Violation("no running container", sorted(_find_running_containers(history, pod)), pod)
     return True

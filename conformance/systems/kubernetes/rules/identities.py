@@ -15,8 +15,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     REQUIRED,
     Object,
     at,
-    claims,
     controller,
+    find_tolerations,
     has,
     has_ended,
     is_active,
@@ -25,15 +25,15 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_healthy,
     items,
     labels,
+    list_claim_names,
+    make_template_key,
     name,
     namespace,
     node_of,
     owners,
-    pods_of,
+    resolve_pod_limit,
     selects_node,
     taints,
-    template_of,
-    tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -41,15 +41,15 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import (
     check_status,
+    find_own_deletions,
+    find_remaining_pods,
+    get_spec_replicas,
     knows_additions,
-    own_deletions,
-    size,
-    staying_pods,
 )
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, any_of, converged, each_of, expect, on
 
-STATEFUL = "statefulset-controller"
-DAEMONS = "daemon-set-controller"
+STATEFUL_SET_CONTROLLER = "statefulset-controller"
+DAEMON_SET_CONTROLLER = "daemon-set-controller"
 CLAIMS = "persistentvolumeclaims"
 REVISIONS = "controllerrevisions"
 REVISION = "controller-revision-hash"
@@ -58,54 +58,60 @@ PAGE = "concepts/workloads/controllers/statefulset/"
 DAEMON_PAGE = "concepts/workloads/controllers/daemonset/"
 ORDER = PAGE + "#deployment-and-scaling-guarantees"
 RETENTION = PAGE + "#persistentvolumeclaim-retention"
-on_ordinal = partial(on, "pods", by=STATEFUL, when=CREATES, reads=("statefulsets", REVISIONS), source=ORDER)
+on_ordinal = partial(on, "pods", by=STATEFUL_SET_CONTROLLER, when=CREATES, reads=("statefulsets", REVISIONS), source=ORDER)
 on_daemon = partial(
-    on, "pods", by=DAEMONS, reads=("daemonsets", "nodes", REVISIONS), source="tasks/manage-daemon/update-daemon-set/"
+    on,
+    "pods",
+    by=DAEMON_SET_CONTROLLER,
+    reads=("daemonsets", "nodes", REVISIONS),
+    source="tasks/manage-daemon/update-daemon-set/",
 )
 
 
-def _rolling(workload: Object) -> Object:
-    if not _rolls(workload):
+def _get_rolling_update(workload: Object) -> Object:
+    if not _has_rolling_strategy(workload):
         return {}
     return at(workload, "spec", "updateStrategy", "rollingUpdate") or {}
 
 
-def _rolls(workload: Object) -> bool:
+def _has_rolling_strategy(workload: Object) -> bool:
     return bool(at(workload, "spec", "updateStrategy", "type") != "OnDelete")
 
 
-def _revision(pod: Object) -> str:
+def _get_revision(pod: Object) -> str:
     return labels(pod).get(REVISION, "")
 
 
-def _latest_revisions(workload: Object, history: History) -> set[str]:
+def _find_latest_revisions(workload: Object, history: History) -> set[str]:
     """Return the revision labels that mark a pod as having the workload's current template.
 
     Pods are compared by this label, because admission may change anything else in them.
     """
-    revisions = history.controlled_versions(REVISIONS, uid(workload))
-    matching = [revision for revision in revisions if template_of(revision["data"]) == template_of(workload)]
+    revisions = history.list_controlled_versions(REVISIONS, uid(workload))
+    matching = [revision for revision in revisions if make_template_key(revision["data"]) == make_template_key(workload)]
     if not matching:  # the controller finds a revision by its name even if it has lost it (history.CreateControllerRevision)
-        others = (revision for state in history.recent(REVISIONS) for revision in state.all(REVISIONS, namespace(workload)))
-        matching = [revision for revision in others if template_of(revision.get("data", {})) == template_of(workload)]
+        others = (
+            revision for state in history.iter_recent_states(REVISIONS) for revision in state.all(REVISIONS, namespace(workload))
+        )
+        matching = [revision for revision in others if make_template_key(revision.get("data", {})) == make_template_key(workload)]
     # A controller that is older than its API server omits new fields from a revision.
     latest = matching or sorted(revisions, key=lambda revision: revision["revision"])[-1:]
-    return {_revision(revision) or name(revision) for revision in latest}
+    return {_get_revision(revision) or name(revision) for revision in latest}
 
 
-def _ordinal(pod: Object) -> int:
+def _parse_ordinal(pod: Object) -> int:
     suffix = name(pod).rpartition("-")[2]
     return int(suffix) if suffix.isdecimal() else -1
 
 
-def _wanted(stateful_set: Object) -> range:
+def _get_desired_ordinals(stateful_set: Object) -> range:
     start = at(stateful_set, "spec", "ordinals", "start") or 0
-    return range(start, start + size(stateful_set))
+    return range(start, start + get_spec_replicas(stateful_set))
 
 
-def _updated(stateful_set: Object) -> range:
+def _get_updatable_ordinals(stateful_set: Object) -> range:
     """Return the ordinals that are not below the partition."""
-    return _wanted(stateful_set)[_rolling(stateful_set).get("partition", 0) :]
+    return _get_desired_ordinals(stateful_set)[_get_rolling_update(stateful_set).get("partition", 0) :]
 
 
 def _is_ordered(stateful_set: Object) -> bool:
@@ -116,7 +122,7 @@ def _deletes_claims(stateful_set: Object, when: str) -> bool:
     return bool(at(stateful_set, "spec", POLICY, when) == "Delete")
 
 
-def _own_claims(stateful_set: Object, pod: Object) -> list[str]:
+def _list_claim_names(stateful_set: Object, pod: Object) -> list[str]:
     return [f"{name(claim)}-{name(pod)}" for claim in items(stateful_set, "spec", "volumeClaimTemplates")]
 
 
@@ -125,24 +131,26 @@ def ordinals_start_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet creates only pods of its ordinals, and unless it is Parallel, after their predecessors are available.
     Otherwise a member starts before those that it must join."""
     owner = controller(write.value)
-    ordinal = _ordinal(write.value)
+    ordinal = _parse_ordinal(write.value)
     now = history.now + history.skew_s
 
     def check(stateful_set: Object) -> Finding:
-        wanted = _wanted(stateful_set)
+        wanted = _get_desired_ordinals(stateful_set)
         if ordinal not in wanted:
             return Violation(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, stateful_set)
         if ordinal == wanted.start or not _is_ordered(stateful_set):
             return True
-        available = {_ordinal(pod) for pod in history.controlled_versions("pods", owner) if is_available(pod, stateful_set, now)}
+        available = {
+            _parse_ordinal(pod) for pod in history.list_controlled_versions("pods", owner) if is_available(pod, stateful_set, now)
+        }
         # For the direct predecessor, a stale cache is no excuse.
-        fresh = (pod for state in history.fresh("pods") for pod in state.controlled("pods", owner))
-        if not any(_ordinal(pod) == ordinal - 1 and is_available(pod, stateful_set, now) for pod in fresh):
+        fresh = (pod for state in history.iter_fresh_states("pods") for pod in state.list_controlled("pods", owner))
+        if not any(_parse_ordinal(pod) == ordinal - 1 and is_available(pod, stateful_set, now) for pod in fresh):
             available.discard(ordinal - 1)
         missing = sorted({*range(wanted.start, ordinal)} - available)
         return expect(not missing, "available predecessors", f"the unavailable ordinals {missing}", stateful_set)
 
-    return any_of(map(check, reversed(history.versions("statefulsets", owner))))
+    return any_of(map(check, reversed(history.list_cached_versions("statefulsets", owner))))
 
 
 @on_ordinal(when=DELETES)
@@ -150,15 +158,15 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet deletes a running pod only to scale down or to update it: from the highest ordinal down to the partition,
     and no more at a time than it may have unavailable. Otherwise its members lose their quorum."""
     owner = controller(write.value)
-    ordinal = _ordinal(write.value)
-    if any(_ordinal(pod) == ordinal and has_ended(pod) for pod in history.controlled_versions("pods", owner)):
+    ordinal = _parse_ordinal(write.value)
+    if any(_parse_ordinal(pod) == ordinal and has_ended(pod) for pod in history.list_controlled_versions("pods", owner)):
         return None
-    deleted = own_deletions(write, history)
+    deleted = find_own_deletions(write, history)
 
     def check(stateful_set: Object, cache: list[Object]) -> Finding:
         # A state from before the controller's own deletions justifies nothing.
-        pods = {_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
-        wanted = _wanted(stateful_set)
+        pods = {_parse_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
+        wanted = _get_desired_ordinals(stateful_set)
         now = history.now + history.skew_s
         unavailable = {other for other in wanted if not is_available(pods.get(other), stateful_set, now)}
         if ordinal in wanted:
@@ -169,32 +177,36 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
         expected = "no higher surplus pod, and no unavailable one"
         return expect(not blocking or not _is_ordered(stateful_set), expected, f"the ordinals {sorted(blocking)}", stateful_set)
 
-    versions = reversed(history.versions("statefulsets", owner))
-    return any_of(check(stateful_set, cache) for stateful_set in versions for cache in history.recent_controlled("pods", owner))
+    versions = reversed(history.list_cached_versions("statefulsets", owner))
+    return any_of(
+        check(stateful_set, cache) for stateful_set in versions for cache in history.iter_recent_controlled("pods", owner)
+    )
 
 
 def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Finding:
     """Expect that a pod is the next one of a StatefulSet's rolling update."""
-    ordinal = _ordinal(pod)
-    wanted = _wanted(stateful_set)
-    latest = _latest_revisions(stateful_set, history)
-    if not _rolls(stateful_set):
+    ordinal = _parse_ordinal(pod)
+    wanted = _get_desired_ordinals(stateful_set)
+    latest = _find_latest_revisions(stateful_set, history)
+    if not _has_rolling_strategy(stateful_set):
         return Violation("no update with the strategy OnDelete", "one", stateful_set)
-    if ordinal not in _updated(stateful_set):
-        return Violation(f"an update from the ordinal {_updated(stateful_set).start} on", ordinal, stateful_set)
-    if _revision(pod) in latest:
-        return Violation("a pod of an old revision", _revision(pod), stateful_set)
-    limit = _rolling(stateful_set).get("maxUnavailable")
+    if ordinal not in _get_updatable_ordinals(stateful_set):
+        return Violation(f"an update from the ordinal {_get_updatable_ordinals(stateful_set).start} on", ordinal, stateful_set)
+    if _get_revision(pod) in latest:
+        return Violation("a pod of an old revision", _get_revision(pod), stateful_set)
+    limit = _get_rolling_update(stateful_set).get("maxUnavailable")
     higher = range(ordinal + 1, wanted.stop)
     # Without `rollingUpdate`, a server has no place for the default limit, which its controller may still apply.
-    may_have_limit = limit or not _rolling(stateful_set)
+    may_have_limit = limit or not _get_rolling_update(stateful_set)
     if may_have_limit and ordinal in unavailable and not _is_ordered(stateful_set):
         return True  # a broken pod does not wait for its turn (kubernetes#137666)
-    blocking = {other for other in higher if other in pods and is_active(pods[other]) and _revision(pods[other]) not in latest}
+    blocking = {
+        other for other in higher if other in pods and is_active(pods[other]) and _get_revision(pods[other]) not in latest
+    }
     if _is_ordered(stateful_set):
         blocking |= pods.keys() - wanted
     # A controller without the feature gate MaxUnavailableStatefulSet ignores the limit.
-    if not limit or len(unavailable) >= max(1, pods_of(limit, len(wanted), rounds_up=False)):
+    if not limit or len(unavailable) >= max(1, resolve_pod_limit(limit, len(wanted), rounds_up=False)):
         blocking |= unavailable.intersection(wanted if _is_ordered(stateful_set) else higher)
     return expect(not blocking, "no pod that the update must wait for", f"the ordinals {sorted(blocking)}", stateful_set)
 
@@ -204,7 +216,7 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
     """The pod of an ordinal has a host name of its own, and claims of its own that last. It has the present template, or below
     the partition that of the current revision. Otherwise a member returns as another, or without its data."""
     pod = write.value
-    revisions = {*map(name, history.objects.controlled(REVISIONS, controller(write.value)))}
+    revisions = {*map(name, history.objects.list_controlled(REVISIONS, controller(write.value)))}
 
     def lasts(claim: Object | None, stateful_set: Object) -> bool:
         # As in Kubernetes, the policy Retain is believed.
@@ -212,40 +224,42 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
         return not is_deleted(claim) and not (is_owned_by_pod and _deletes_claims(stateful_set, "whenScaled"))
 
     def check(stateful_set: Object) -> Finding:
-        for claim in _own_claims(stateful_set, pod):
-            cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.recent(CLAIMS))
-            if claim not in claims(pod) or not any(lasts(version, stateful_set) for version in cached):
-                return Violation(f"the claim {claim} to exist, to last and to be used", f"a pod with {claims(pod)}")
-        allowed = _latest_revisions(stateful_set, history)
+        for claim in _list_claim_names(stateful_set, pod):
+            cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.iter_recent_states(CLAIMS))
+            if claim not in list_claim_names(pod) or not any(lasts(version, stateful_set) for version in cached):
+                return Violation(f"the claim {claim} to exist, to last and to be used", f"a pod with {list_claim_names(pod)}")
+        allowed = _find_latest_revisions(stateful_set, history)
         current = at(stateful_set, "status", "currentRevision")
-        if current in revisions and _ordinal(pod) not in _updated(stateful_set):
+        if current in revisions and _parse_ordinal(pod) not in _get_updatable_ordinals(stateful_set):
             allowed = {current}
-        elif current in revisions and _rolls(stateful_set) and not _rolling(stateful_set):
+        elif current in revisions and _has_rolling_strategy(stateful_set) and not _get_rolling_update(stateful_set):
             allowed.add(current)  # without a partition, Kubernetes goes by status.currentReplicas
-        return expect(_revision(pod) in allowed, f"the revision {' or '.join(sorted(allowed))}", _revision(pod), stateful_set)
+        return expect(
+            _get_revision(pod) in allowed, f"the revision {' or '.join(sorted(allowed))}", _get_revision(pod), stateful_set
+        )
 
     if pod["spec"].get("hostname") != name(pod):
         return Violation(f"the hostname {name(pod)}", pod["spec"].get("hostname"))
-    versions = reversed(history.versions("statefulsets", controller(pod)))
-    return any_of(check(stateful_set) for stateful_set in versions if _ordinal(pod) in _wanted(stateful_set))
+    versions = reversed(history.list_cached_versions("statefulsets", controller(pod)))
+    return any_of(check(stateful_set) for stateful_set in versions if _parse_ordinal(pod) in _get_desired_ordinals(stateful_set))
 
 
-@on("statefulsets", by=STATEFUL, when=UPDATES, reads=("pods", REVISIONS), source=PAGE + "#rolling-updates")
+@on("statefulsets", by=STATEFUL_SET_CONTROLLER, when=UPDATES, reads=("pods", REVISIONS), source=PAGE + "#rolling-updates")
 def revisions_become_current_at_the_end(write: Write, history: History) -> Finding:
     """A revision becomes the current one of a StatefulSet only when as many pods as replicas have it, and are ready. Otherwise
     an update is reported as complete too early."""
     owner = uid(write.value)
     (old, new) = (at(value, "status", "currentRevision") for value in (write.old, write.new))
-    if old == new or old not in map(name, history.objects.controlled(REVISIONS, owner)):
+    if old == new or old not in map(name, history.objects.list_controlled(REVISIONS, owner)):
         return None
-    versions = history.versions("statefulsets", owner)[:-1]
+    versions = history.list_cached_versions("statefulsets", owner)[:-1]
     if not versions or any(at(stateful_set, "status", "currentRevision") == new for stateful_set in versions):
         return None  # a status that is based on a stale version is written nevertheless
     updated_and_ready = max(
-        min(sum(_revision(pod) == new for pod in pods), sum(has(pod, "Ready") for pod in pods))
-        for pods in history.recent_controlled("pods", owner)
+        min(sum(_get_revision(pod) == new for pod in pods), sum(has(pod, "Ready") for pod in pods))
+        for pods in history.iter_recent_controlled("pods", owner)
     )
-    least = min(map(size, versions))
+    least = min(map(get_spec_replicas, versions))
     return expect(updated_and_ready >= least, f"{least} ready pods of the revision {new}", updated_and_ready)
 
 
@@ -254,15 +268,15 @@ def partitions_keep_their_template(write: Write, history: History) -> Finding:
     """A pod below the partition of a StatefulSet comes back with the images that it had, if that partition has never been
     lower. Otherwise a canary update reaches all members."""
     pod = write.value
-    versions = history.versions("statefulsets", controller(write.value))
+    versions = history.list_cached_versions("statefulsets", controller(write.value))
     former = [other.value for other in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(pod)]
-    if not former or any(_ordinal(pod) in _updated(stateful_set) for stateful_set in versions):
+    if not former or any(_parse_ordinal(pod) in _get_updatable_ordinals(stateful_set) for stateful_set in versions):
         return None
     expected, got = ([container["image"] for container in version["spec"]["containers"]] for version in (former[-1], pod))
     return expect(got == expected, f"the images {expected}", got)
 
 
-@on(CLAIMS, by=STATEFUL, when=UPDATES, reads=("statefulsets", "pods"), source=RETENTION)
+@on(CLAIMS, by=STATEFUL_SET_CONTROLLER, when=UPDATES, reads=("statefulsets", "pods"), source=RETENTION)
 def claims_are_retained(write: Write, history: History) -> Finding:
     """A StatefulSet gives a claim an owner, with which it is deleted, only as its retention policy says. Other owners stay.
     Otherwise data is lost."""
@@ -276,16 +290,18 @@ def claims_are_retained(write: Write, history: History) -> Finding:
 
     def check(owner: Object) -> Finding:
         if owner["kind"] != "Pod":
-            versions = history.versions("statefulsets", owner["uid"])
+            versions = history.list_cached_versions("statefulsets", owner["uid"])
             return any_of(
                 expect(_deletes_claims(version, "whenDeleted"), "whenDeleted: Delete", "Retain", version) for version in versions
             )
-        pods = history.versions("pods", owner["uid"])
+        pods = history.list_cached_versions("pods", owner["uid"])
         versions = [
-            stateful_set for owner_uid in {*map(controller, pods)} for stateful_set in history.versions("statefulsets", owner_uid)
+            stateful_set
+            for owner_uid in {*map(controller, pods)}
+            for stateful_set in history.list_cached_versions("statefulsets", owner_uid)
         ]
         may_own = any(
-            _deletes_claims(stateful_set, "whenScaled") and _ordinal(pods[0]) not in _wanted(stateful_set)
+            _deletes_claims(stateful_set, "whenScaled") and _parse_ordinal(pods[0]) not in _get_desired_ordinals(stateful_set)
             for stateful_set in versions
         )
         expected = "a pod as owner only if it is surplus, with whenScaled: Delete"
@@ -294,10 +310,10 @@ def claims_are_retained(write: Write, history: History) -> Finding:
     return each_of(check(owner) for owner_uid, owner in new.items() if owner_uid not in old)
 
 
-def _settled(history: History) -> list[tuple[Object, list[Object]]]:
+def _find_settled_sets(history: History) -> list[tuple[Object, list[Object]]]:
     """Return the StatefulSets whose pods are all available, each with its pods."""
     sets = [stateful_set for stateful_set in history.objects.all("statefulsets") if not is_deleted(stateful_set)]
-    pairs = [(stateful_set, history.objects.controlled("pods", uid(stateful_set))) for stateful_set in sets]
+    pairs = [(stateful_set, history.objects.list_controlled("pods", uid(stateful_set))) for stateful_set in sets]
     now = history.now - history.skew_s
     return [(stateful_set, pods) for stateful_set, pods in pairs if all(is_available(pod, stateful_set, now) for pod in pods)]
 
@@ -308,9 +324,9 @@ def ordinals_are_complete(history: History) -> Finding:
     partition, and its status says so. Otherwise a lost member is never replaced, or an update is stuck without a cause."""
 
     def check(stateful_set: Object, pods: list[Object]) -> Finding:
-        ordinals = sorted(map(_ordinal, pods))
-        wanted = [*_wanted(stateful_set)]
-        latest = _latest_revisions(stateful_set, history)
+        ordinals = sorted(map(_parse_ordinal, pods))
+        wanted = [*_get_desired_ordinals(stateful_set)]
+        latest = _find_latest_revisions(stateful_set, history)
         if ordinals != wanted:
             cached = history.objects.all(CLAIMS, namespace(stateful_set))
             is_waiting = any(is_deleted(claim) or "Pod" in [owner["kind"] for owner in owners(claim)] for claim in cached)
@@ -318,11 +334,13 @@ def ordinals_are_complete(history: History) -> Finding:
         old = [
             name(pod)
             for pod in pods
-            if _rolls(stateful_set) and _ordinal(pod) in _updated(stateful_set) and _revision(pod) not in latest
+            if _has_rolling_strategy(stateful_set)
+            and _parse_ordinal(pod) in _get_updatable_ordinals(stateful_set)
+            and _get_revision(pod) not in latest
         ]
         return Violation("no pod of an old revision", ", ".join(old), stateful_set) if old else check_status(stateful_set)
 
-    return each_of(check(stateful_set, pods) for stateful_set, pods in _settled(history))
+    return each_of(check(stateful_set, pods) for stateful_set, pods in _find_settled_sets(history))
 
 
 @converged("statefulsets", "pods", CLAIMS, source=RETENTION)
@@ -342,38 +360,51 @@ def claims_follow_the_policy(history: History) -> Finding:
         return expect(got == expected, f"the owners {expected}", got, claim)
 
     complete = [
-        (stateful_set, pods) for stateful_set, pods in _settled(history) if {*map(_ordinal, pods)} == {*_wanted(stateful_set)}
+        (stateful_set, pods)
+        for stateful_set, pods in _find_settled_sets(history)
+        if {*map(_parse_ordinal, pods)} == {*_get_desired_ordinals(stateful_set)}
     ]
     used = [
-        (stateful_set, pod, claim) for stateful_set, pods in complete for pod in pods for claim in _own_claims(stateful_set, pod)
+        (stateful_set, pod, claim)
+        for stateful_set, pods in complete
+        for pod in pods
+        for claim in _list_claim_names(stateful_set, pod)
     ]
     return each_of(
         check(stateful_set, pod, history.objects.get(CLAIMS, claim, namespace(pod))) for stateful_set, pod, claim in used
     )
 
 
-@on(REVISIONS, by=(STATEFUL, DAEMONS), when=DELETES, reads=("pods", "statefulsets", "daemonsets"), source=PAGE)
+@on(
+    REVISIONS,
+    by=(STATEFUL_SET_CONTROLLER, DAEMON_SET_CONTROLLER),
+    when=DELETES,
+    reads=("pods", "statefulsets", "daemonsets"),
+    source=PAGE,
+)
 def used_revisions_stay(write: Write, history: History) -> Finding:
     """A StatefulSet or a DaemonSet deletes no revision that one of its pods has or that is its current one, and keeps as many
     old ones as revisionHistoryLimit says. Otherwise a pod cannot come back with its template, or a rollback is impossible."""
     owner = controller(write.value)
-    revision = _revision(write.value) or name(write.value)
-    versions = history.versions(WORKLOADS[write.actor], owner)
+    revision = _get_revision(write.value) or name(write.value)
+    versions = history.list_cached_versions(WORKLOADS[write.actor], owner)
     if {at(workload, "status", "currentRevision") for workload in versions} == {revision}:
         return Violation("an unused revision", "the current one")
-    deleted = {uid(write.value), *own_deletions(write, history)}
-    kept = {uid(other): other["data"] for other in history.controlled_versions(REVISIONS, owner) if uid(other) not in deleted}
+    deleted = {uid(write.value), *find_own_deletions(write, history)}
+    kept = {
+        uid(other): other["data"] for other in history.list_controlled_versions(REVISIONS, owner) if uid(other) not in deleted
+    }
     least = min((workload["spec"].get("revisionHistoryLimit", 10) for workload in versions), default=-1)
     if len(kept) <= least and write.value["data"] not in kept.values():
         return Violation(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
-    caches = history.recent_controlled("pods", owner)
-    users = ([name(pod) for pod in pods if _revision(pod) == revision and not has_ended(pod)] for pods in caches)
+    caches = history.iter_recent_controlled("pods", owner)
+    users = ([name(pod) for pod in pods if _get_revision(pod) == revision and not has_ended(pod)] for pods in caches)
     return any_of(expect(not names, "an unused revision", f"that of {', '.join(names)}") for names in users)
 
 
 # ---- DaemonSets
 
-TOLERATED = {
+DAEMON_TOLERATIONS = {
     *[(f"node.kubernetes.io/{key}", "NoExecute") for key in ("not-ready", "unreachable")],
     *[
         (f"node.kubernetes.io/{key}", "NoSchedule")
@@ -385,7 +416,7 @@ NO_NETWORK = "node.kubernetes.io/network-unavailable", "NoSchedule"
 """The additional taint that it tolerates with hostNetwork."""
 
 
-def target(pod: Object) -> str:
+def get_target_node(pod: Object) -> str:
     """Return the node that the pod of a DaemonSet is bound to or requires, or ""."""
     if node := node_of(pod):
         return node
@@ -393,31 +424,31 @@ def target(pod: Object) -> str:
     return next((str(field["values"][0]) for term in terms for field in items(term, "matchFields")), "")
 
 
-def _suits(node: Object | None, daemon_set: Object, effects: tuple[str, ...] = ("NoSchedule", "NoExecute")) -> bool:
+def _is_eligible(node: Object | None, daemon_set: Object, effects: tuple[str, ...] = ("NoSchedule", "NoExecute")) -> bool:
     """Whether a DaemonSet selects a node, and tolerates its taints with these effects."""
     template = daemon_set["spec"]["template"]
     if node is None or node_of(template) not in ("", name(node)) or not selects_node(template, node):
         return False
-    keys = TOLERATED | {NO_NETWORK} if template["spec"].get("hostNetwork") else TOLERATED
-    return all((taint["key"], taint["effect"]) in keys or tolerations(template, taint) for taint in taints(node, *effects))
+    keys = DAEMON_TOLERATIONS | {NO_NETWORK} if template["spec"].get("hostNetwork") else DAEMON_TOLERATIONS
+    return all((taint["key"], taint["effect"]) in keys or find_tolerations(template, taint) for taint in taints(node, *effects))
 
 
 def _may_stay(pod: Object, daemon_set: Object, objects: Objects) -> bool:
-    return _suits(objects.get("nodes", target(pod), ""), daemon_set, ("NoExecute",))
+    return _is_eligible(objects.get("nodes", get_target_node(pod), ""), daemon_set, ("NoExecute",))
 
 
-def _suited(objects: Objects, daemon_set: Object) -> set[str]:
-    return {name(node) for node in objects.all("nodes") if _suits(node, daemon_set)}
+def _find_eligible_nodes(objects: Objects, daemon_set: Object) -> set[str]:
+    return {name(node) for node in objects.all("nodes") if _is_eligible(node, daemon_set)}
 
 
-def _surges(daemon_set: Object) -> bool:
-    return pods_of(_rolling(daemon_set).get("maxSurge", 0), 1, rounds_up=True) > 0
+def _has_surge(daemon_set: Object) -> bool:
+    return resolve_pod_limit(_get_rolling_update(daemon_set).get("maxSurge", 0), 1, rounds_up=True) > 0
 
 
-def _twins(pod: Object, pods: list[Object]) -> list[Object]:
+def _find_twins(pod: Object, pods: list[Object]) -> list[Object]:
     """Return a pod's twins: the other pods for the same node that have not terminated."""
-    node = target(pod)
-    return [other for other in pods if target(other) == node and uid(other) != uid(pod) and not has_ended(other)]
+    node = get_target_node(pod)
+    return [other for other in pods if get_target_node(other) == node and uid(other) != uid(pod) and not has_ended(other)]
 
 
 @on_daemon(when=CREATES)
@@ -426,35 +457,44 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
     nodes may have a new pod with an available old one. Otherwise two agents contend for one node."""
     pod = write.value
     owner = controller(write.value)
-    pods = history.objects.controlled("pods", owner)
-    twins = _twins(pod, pods)
+    pods = history.objects.list_controlled("pods", owner)
+    twins = _find_twins(pod, pods)
     if twins and not knows_additions(write, history):
         return None
 
     def check(daemon_set: Object, state: Objects) -> Finding:
-        if not _suits(state.get("nodes", target(pod), ""), daemon_set):
-            return Violation("a node that it selects and tolerates", target(pod), daemon_set)
+        if not _is_eligible(state.get("nodes", get_target_node(pod), ""), daemon_set):
+            return Violation("a node that it selects and tolerates", get_target_node(pod), daemon_set)
         rivals = [
-            other for other in twins if not _surges(daemon_set) or (is_active(other) and _revision(other) == _revision(pod))
+            other
+            for other in twins
+            if not _has_surge(daemon_set) or (is_active(other) and _get_revision(other) == _get_revision(pod))
         ]
         if rivals or not twins:
-            return expect(not rivals, f"no other pod on {target(pod)}", ", ".join(map(name, rivals)), daemon_set)
-        cached = history.controlled_versions("pods", owner)
+            return expect(not rivals, f"no other pod on {get_target_node(pod)}", ", ".join(map(name, rivals)), daemon_set)
+        cached = history.list_controlled_versions("pods", owner)
         now = history.now
         recently_unavailable = {uid(other) for other in cached if not is_available(other, daemon_set, now - history.skew_s)}
-        new = [other for other in pods if is_active(other) and _revision(other) == _revision(pod)]
+        new = [other for other in pods if is_active(other) and _get_revision(other) == _get_revision(pod)]
         # A node uses up the surge while its old pod is available and its new one is not yet.
         surging = {
-            target(other) for other in pods if _revision(other) != _revision(pod) and uid(other) not in recently_unavailable
+            get_target_node(other)
+            for other in pods
+            if _get_revision(other) != _get_revision(pod) and uid(other) not in recently_unavailable
         }
-        surging &= {target(other) for other in new if not is_available(other, daemon_set, now + history.skew_s)}
-        most = pods_of(_rolling(daemon_set)["maxSurge"], len(_suited(state, daemon_set)), rounds_up=True)
+        surging &= {get_target_node(other) for other in new if not is_available(other, daemon_set, now + history.skew_s)}
+        most = resolve_pod_limit(
+            _get_rolling_update(daemon_set)["maxSurge"], len(_find_eligible_nodes(state, daemon_set)), rounds_up=True
+        )
         return expect(
-            target(pod) not in surging or len(surging) <= most, f"at most {most} nodes with two pods", len(surging), daemon_set
+            get_target_node(pod) not in surging or len(surging) <= most,
+            f"at most {most} nodes with two pods",
+            len(surging),
+            daemon_set,
         )
 
-    versions = history.versions("daemonsets", owner)[::-1]
-    return any_of(check(daemon_set, state) for state in history.recent("nodes") for daemon_set in versions)
+    versions = history.list_cached_versions("daemonsets", owner)[::-1]
+    return any_of(check(daemon_set, state) for state in history.iter_recent_states("nodes") for daemon_set in versions)
 
 
 @on_daemon(when=DELETES)
@@ -463,32 +503,34 @@ def daemons_stay_available(write: Write, history: History) -> Finding:
     maxUnavailable. Otherwise too many nodes lack their agent."""
     pod = write.value
     owner = controller(write.value)
-    others = staying_pods(write, history)
-    cached = [version for version in history.versions("pods", uid(pod)) if version is not write.new]
+    others = find_remaining_pods(write, history)
+    cached = [version for version in history.list_cached_versions("pods", uid(pod)) if version is not write.new]
 
     def check(daemon_set: Object, state: Objects) -> Finding:
         was_always_available = all(is_available(version, daemon_set, history.now - history.skew_s) for version in cached)
         if not was_always_available or not _may_stay(pod, daemon_set, state):
             return True
-        served = {target(other) for other in others if is_available(other, daemon_set, history.now + history.skew_s)}
-        latest = _latest_revisions(daemon_set, history)
+        served = {get_target_node(other) for other in others if is_available(other, daemon_set, history.now + history.skew_s)}
+        latest = _find_latest_revisions(daemon_set, history)
         # With a surge an old pod waits for the new one. Of other twins the older stays, whether it is available or not.
-        if target(pod) in served or any(not _surges(daemon_set) or _are_alike(pod, twin, latest) for twin in _twins(pod, others)):
+        if get_target_node(pod) in served or any(
+            not _has_surge(daemon_set) or _are_alike(pod, twin, latest) for twin in _find_twins(pod, others)
+        ):
             return True
-        if not _rolls(daemon_set) or _revision(pod) in latest:
-            return Violation("a rolling update of an old pod", f"an available pod of {_revision(pod)}", daemon_set)
-        nodes = _suited(state, daemon_set)
-        missing = len(nodes - served) if target(pod) in nodes else len(nodes) - len(served)
-        most = pods_of(_rolling(daemon_set).get("maxUnavailable", 1), len(nodes), rounds_up=True)
+        if not _has_rolling_strategy(daemon_set) or _get_revision(pod) in latest:
+            return Violation("a rolling update of an old pod", f"an available pod of {_get_revision(pod)}", daemon_set)
+        nodes = _find_eligible_nodes(state, daemon_set)
+        missing = len(nodes - served) if get_target_node(pod) in nodes else len(nodes) - len(served)
+        most = resolve_pod_limit(_get_rolling_update(daemon_set).get("maxUnavailable", 1), len(nodes), rounds_up=True)
         return expect(missing <= most, f"at most {most} nodes without an available pod", missing, daemon_set)
 
-    versions = history.versions("daemonsets", owner)[::-1]
-    return any_of(check(daemon_set, state) for state in history.recent("nodes") for daemon_set in versions)
+    versions = history.list_cached_versions("daemonsets", owner)[::-1]
+    return any_of(check(daemon_set, state) for state in history.iter_recent_states("nodes") for daemon_set in versions)
 
 
 def _are_alike(pod: Object, other: Object, latest: set[str]) -> bool:
     """Whether two pods are both old or both new."""
-    return (_revision(pod) in latest) == (_revision(other) in latest)
+    return (_get_revision(pod) in latest) == (_get_revision(other) in latest)
 
 
 @on_daemon(when=DELETES)
@@ -499,16 +541,16 @@ def new_daemons_stay(write: Write, history: History) -> Finding:
     owner = controller(write.value)
     if has_ended(pod):
         return None
-    twins = _twins(pod, staying_pods(write, history))
+    twins = _find_twins(pod, find_remaining_pods(write, history))
 
     def check(daemon_set: Object) -> Finding:
-        latest = _latest_revisions(daemon_set, history)
-        if _revision(pod) not in latest or any(not _surges(daemon_set) or _are_alike(pod, twin, latest) for twin in twins):
+        latest = _find_latest_revisions(daemon_set, history)
+        if _get_revision(pod) not in latest or any(not _has_surge(daemon_set) or _are_alike(pod, twin, latest) for twin in twins):
             return True
-        is_misplaced = not all(_may_stay(pod, daemon_set, state) for state in history.recent("nodes"))
-        return expect(is_misplaced, f"its pod on {target(pod)} to stay", "a deletion", daemon_set)
+        is_misplaced = not all(_may_stay(pod, daemon_set, state) for state in history.iter_recent_states("nodes"))
+        return expect(is_misplaced, f"its pod on {get_target_node(pod)} to stay", "a deletion", daemon_set)
 
-    return any_of(map(check, reversed(history.versions("daemonsets", owner))))
+    return any_of(map(check, reversed(history.list_cached_versions("daemonsets", owner))))
 
 
 @converged("daemonsets", "nodes", "pods", source=DAEMON_PAGE + "#how-daemon-pods-are-scheduled")
@@ -516,7 +558,9 @@ def suited_nodes_have_daemons(history: History) -> Finding:
     """Each node that suits a DaemonSet has one of its pods. Otherwise it lacks its network, storage or monitoring."""
 
     def check(daemon_set: Object) -> Finding:
-        missing = _suited(history.objects, daemon_set) - {*map(target, history.objects.controlled("pods", uid(daemon_set)))}
+        missing = _find_eligible_nodes(history.objects, daemon_set) - {
+            *map(get_target_node, history.objects.list_controlled("pods", uid(daemon_set)))
+        }
         return expect(not missing, "a pod on each suited node", f"none on {', '.join(sorted(missing))}", daemon_set)
 
     return each_of(check(daemon_set) for daemon_set in history.objects.all("daemonsets") if not is_deleted(daemon_set))
@@ -528,11 +572,11 @@ def daemons_are_where_they_belong(history: History) -> Finding:
     surge. Otherwise an agent runs where it was withdrawn."""
 
     def check(daemon_set: Object) -> Finding:
-        pods = [*filter(is_active, history.objects.controlled("pods", uid(daemon_set)))]
+        pods = [*filter(is_active, history.objects.list_controlled("pods", uid(daemon_set)))]
         if misplaced := [name(pod) for pod in pods if not _may_stay(pod, daemon_set, history.objects)]:
             return Violation("pods only on nodes that suit it", ", ".join(misplaced), daemon_set)
         # A node has one slot, or with maxSurge one for each revision.
-        slots = {(target(pod), _surges(daemon_set) and _revision(pod)) for pod in pods}
+        slots = {(get_target_node(pod), _has_surge(daemon_set) and _get_revision(pod)) for pod in pods}
         return expect(len(slots) == len(pods), f"{len(slots)} pods", len(pods), daemon_set)
 
     return each_of(check(daemon_set) for daemon_set in history.objects.all("daemonsets") if not is_deleted(daemon_set))

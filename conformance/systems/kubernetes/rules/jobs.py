@@ -27,37 +27,37 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_deleted,
     items,
     name,
-    seconds,
+    parse_epoch_seconds,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, converged, expect, on
 
-JOBS = "job-controller"
-CRON_JOBS = "cronjob-controller"
+JOB_CONTROLLER = "job-controller"
+CRON_JOB_CONTROLLER = "cronjob-controller"
 INDEX = "batch.kubernetes.io/job-completion-index"
 FAILURES = "batch.kubernetes.io/job-index-failure-count"
 TRACKING = "batch.kubernetes.io/job-tracking"
 SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
-TARGETS = {"Failed": "FailureTarget", "Complete": "SuccessCriteriaMet"}
+INTERIM_CONDITIONS = {"Failed": "FailureTarget", "Complete": "SuccessCriteriaMet"}
 """For each terminal condition of a Job, the interim condition that announces it."""
 LONG_PASS = 20
 """With this many recent creations, the client's rate limit may have stretched one reconcile beyond the informer lag."""
 PAGE = "concepts/workloads/controllers/job/"
 CRON_PAGE = "concepts/workloads/controllers/cron-jobs/"
-on_start = partial(on, "pods", by=JOBS, when=CREATES, reads="jobs")
-on_status = partial(on, "jobs", by=JOBS, when=UPDATES, reads="pods")
+on_start = partial(on, "pods", by=JOB_CONTROLLER, when=CREATES, reads="jobs")
+on_status = partial(on, "jobs", by=JOB_CONTROLLER, when=UPDATES, reads="pods")
 
 
-def _number(pod: Object, annotation: str) -> int:
+def _read_number(pod: Object, annotation: str) -> int:
     text = at(pod, "metadata", "annotations", annotation) or ""
     return int(text) if text.isdecimal() else 0
 
 
-def _index_of(pod: Object) -> int:
+def _get_index_bit(pod: Object) -> int:
     """Return a pod's completion index as one bit. Sets of indexes are bit sets, since a Job may have 100,000."""
-    return 1 << _number(pod, INDEX)
+    return 1 << _read_number(pod, INDEX)
 
 
 def _parse_indexes(text: str | None) -> int:
@@ -70,19 +70,19 @@ def _is_indexed(job: Object) -> bool:
     return bool(job["spec"].get("completionMode") == "Indexed")
 
 
-def _occupies(job: Object, pod: Object) -> bool:
+def _occupies_slot(job: Object, pod: Object) -> bool:
     """Whether a pod counts against parallelism. A terminating pod does so only if the Job waits for it before replacing it."""
     waits = job["spec"].get("podReplacementPolicy") == "Failed" or "podFailurePolicy" in job["spec"]
     return not has_ended(pod) and (waits or not is_deleted(pod))
 
 
-def _outcome(job: Object, pod: Object) -> str:
+def _classify_pod(job: Object, pod: Object) -> str:
     """Return "Succeeded", "" while a pod runs, or the action of the first rule of the podFailurePolicy that matches it."""
     if at(pod, "status", "phase") == "Succeeded":
         return "Succeeded"
-    if _occupies(job, pod):
+    if _occupies_slot(job, pod):
         return ""
-    codes = {status["name"]: at(status, "state", "terminated", "exitCode") for status in _statuses(pod)}
+    codes = {status["name"]: at(status, "state", "terminated", "exitCode") for status in _list_container_statuses(pod)}
     for rule in items(job, "spec", "podFailurePolicy", "rules"):
         if any(condition(pod, wanted["type"]).get("status") == wanted["status"] for wanted in items(rule, "onPodConditions")):
             return str(rule["action"])
@@ -93,26 +93,26 @@ def _outcome(job: Object, pod: Object) -> str:
     return "Count"
 
 
-def _statuses(pod: Object) -> list[Object]:
+def _list_container_statuses(pod: Object) -> list[Object]:
     return items(pod, "status", "initContainerStatuses") + items(pod, "status", "containerStatuses")
 
 
-def _uncounted(job: Object | None, end: str) -> set[str]:
+def _get_uncounted_uids(job: Object | None, end: str) -> set[str]:
     return {*items(job, "status", "uncountedTerminatedPods", end)}
 
 
 def _count(job: Object | None, end: str) -> int:
     """Return how many pods have "succeeded" or "failed" according to the status of a Job."""
-    return (at(job, "status", end) or 0) + len(_uncounted(job, end))
+    return (at(job, "status", end) or 0) + len(_get_uncounted_uids(job, end))
 
 
 def _is_finished(job: Object | None) -> bool:
     return has(job, "Complete") or has(job, "Failed")
 
 
-def _decisions(job: Object | None) -> set[str]:
+def _find_decided_conditions(job: Object | None) -> set[str]:
     """Return the terminal conditions that a Job has, or has announced by an interim condition."""
-    return {end for end, target in TARGETS.items() if has(job, end) or has(job, target)}
+    return {end for end, target in INTERIM_CONDITIONS.items() if has(job, end) or has(job, target)}
 
 
 class _Progress:
@@ -131,17 +131,17 @@ class _Progress:
         succeeded = set()
         failed = set()
         for pod in pods:
-            outcome = _outcome(job, pod) if TRACKING in finalizers(pod) else ""
+            outcome = _classify_pod(job, pod) if TRACKING in finalizers(pod) else ""
             if outcome == "Succeeded":
                 succeeded.add(uid(pod))
-                self.done |= _index_of(pod)
+                self.done |= _get_index_bit(pod)
             elif outcome not in ("", "Ignore"):
                 failed.add(uid(pod))
                 self.is_fatal |= outcome == "FailJob"
-                if outcome == "FailIndex" or _number(pod, FAILURES) >= spec.get("backoffLimitPerIndex", inf):
-                    self.lost |= _index_of(pod)
-        self.failed = _count(job, "failed") + len(failed - _uncounted(job, "failed"))
-        self.succeeded = _count(job, "succeeded") + len(succeeded - _uncounted(job, "succeeded"))
+                if outcome == "FailIndex" or _read_number(pod, FAILURES) >= spec.get("backoffLimitPerIndex", inf):
+                    self.lost |= _get_index_bit(pod)
+        self.failed = _count(job, "failed") + len(failed - _get_uncounted_uids(job, "failed"))
+        self.succeeded = _count(job, "succeeded") + len(succeeded - _get_uncounted_uids(job, "succeeded"))
         if _is_indexed(job):
             self.done &= (1 << spec["completions"]) - 1
             self.succeeded = self.done.bit_count()
@@ -154,13 +154,15 @@ class _Progress:
         spec = self.job["spec"]
         start = at(self.job, "status", "startTime")
         lost = self.lost.bit_count()
-        restarts = {uid(pod): sum(status.get("restartCount", 0) for status in _statuses(pod)) for pod in self.running}
+        restarts = {
+            uid(pod): sum(status.get("restartCount", 0) for status in _list_container_statuses(pod)) for pod in self.running
+        }
         counts_restarts = at(spec, "template", "spec", "restartPolicy") == "OnFailure"
         has_failed = (
             self.is_fatal
             or self.failed > spec.get("backoffLimit", inf)
             or (counts_restarts and sum(restarts.values()) >= max(1, spec.get("backoffLimit", inf)))
-            or (start and not spec.get("suspend") and now >= seconds(start) + spec.get("activeDeadlineSeconds", inf))
+            or (start and not spec.get("suspend") and now >= parse_epoch_seconds(start) + spec.get("activeDeadlineSeconds", inf))
             or lost > spec.get("maxFailedIndexes", inf)
             or (lost and lost + self.succeeded >= spec["completions"])
         )
@@ -172,26 +174,26 @@ class _Progress:
 
 
 def _is_still_tracked(history: History, pod: Object) -> bool:
-    return TRACKING in finalizers(history.objects.with_uid("pods", uid(pod)))
+    return TRACKING in finalizers(history.objects.get_by_uid("pods", uid(pod)))
 
 
-def _least_progress(history: History, job: Object) -> _Progress:
+def _compute_least_progress(history: History, job: Object) -> _Progress:
     """Return the progress that the controller must have observed. With a stale Job it overlooks a pod that it has counted."""
-    pods = history.oldest.unsettled_pods(uid(job))
+    pods = history.oldest.list_unsettled_pods(uid(job))
     return _Progress(job, [pod for pod in pods if has_ended(pod) and _is_still_tracked(history, pod)])
 
 
-def _most_progress(history: History, job: Object, without: Object | None = None) -> _Progress:
+def _compute_most_progress(history: History, job: Object, without: Object | None = None) -> _Progress:
     """Return the progress that the controller may have observed. It knows which finalizers it has removed."""
-    pods = [pod for pod in reversed(history.controlled_versions("pods", uid(job))) if pod is not without]
+    pods = [pod for pod in reversed(history.list_controlled_versions("pods", uid(job))) if pod is not without]
     return _Progress(job, [pod for pod in pods if TRACKING not in finalizers(pod) or _is_still_tracked(history, pod)])
 
 
 def _check_start(write: Write, history: History, check: Callable[[Object, list[Object]], Finding]) -> Finding:
     """Check a new pod against each version of its Job that the controller may have had, with the pods that it knows."""
     owner = controller(write.value)
-    versions = history.versions("jobs", owner)
-    pods = history.objects.unsettled_pods(owner)
+    versions = history.list_cached_versions("jobs", owner)
+    pods = history.objects.list_unsettled_pods(owner)
     # Only the first write of a pass changes these counts, and it proves which version was cached.
     counts = [(at(job, "status", "active"), at(job, "status", "ready")) for job in versions]
     oldest_possible = max((index for index in range(len(counts) - 1) if counts[index] != counts[index + 1]), default=0)
@@ -200,11 +202,13 @@ def _check_start(write: Write, history: History, check: Callable[[Object, list[O
         return None
     if any(check(job, pods) for job in versions):
         return True
-    arrivals = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
-    if len(arrivals) >= LONG_PASS and history.oldest.with_uid("jobs", owner) is versions[-1]:
+    arrivals = [other for other in history.list_recent_writes("pods", owner) if controller(other.old) != owner]
+    if len(arrivals) >= LONG_PASS and history.oldest.get_by_uid("jobs", owner) is versions[-1]:
         return None
     # Try again without the new pods that the controller need not know: all but its own acknowledged creations.
-    unknown = {uid(other.value) for other in arrivals if not (other.creates and other.actor == JOBS and other.is_acknowledged)}
+    unknown = {
+        uid(other.value) for other in arrivals if not (other.creates and other.actor == JOB_CONTROLLER and other.is_acknowledged)
+    }
     findings = [check(job, [pod for pod in pods if uid(pod) not in unknown - {uid(write.value)}]) for job in versions]
     return any(findings) or findings[-1]
 
@@ -215,7 +219,7 @@ def parallelism_is_kept(write: Write, history: History) -> Finding:
     Otherwise it takes more capacity than it was given."""
 
     def check(job: Object, pods: list[Object]) -> Finding:
-        running = sum(_occupies(job, pod) for pod in pods)
+        running = sum(_occupies_slot(job, pod) for pod in pods)
         most = job["spec"].get("parallelism", 1)
         if job["spec"].get("suspend"):
             return Violation("no new pod while it is suspended", name(write.value), job)
@@ -231,14 +235,16 @@ def completions_not_exceeded(write: Write, history: History) -> Finding:
     def check(job: Object, pods: list[Object]) -> Finding:
         completions = job["spec"].get("completions")
         if completions is None:
-            return expect(not _least_progress(history, job).succeeded, "no new pod after a success", name(write.value), job)
+            return expect(
+                not _compute_least_progress(history, job).succeeded, "no new pod after a success", name(write.value), job
+            )
         progress = _Progress(job, pods)
-        running = [pod for pod in pods if _occupies(job, pod)]
+        running = [pod for pod in pods if _occupies_slot(job, pod)]
         if not _is_indexed(job):
             total = len(running) + progress.succeeded
             return expect(total <= completions, f"at most {completions} running or succeeded pods", total, job)
-        index = _number(write.value, INDEX)
-        is_taken = progress.done & _index_of(write.value) or sum(_number(pod, INDEX) == index for pod in running) > 1
+        index = _read_number(write.value, INDEX)
+        is_taken = progress.done & _get_index_bit(write.value) or sum(_read_number(pod, INDEX) == index for pod in running) > 1
         return expect(index < completions and not is_taken, f"a free index below {completions}", index, job)
 
     return _check_start(write, history, check)
@@ -250,10 +256,10 @@ def backoff_limit_is_kept(write: Write, history: History) -> Finding:
     hopeless work is repeated."""
 
     def check(job: Object, _pods: list[Object]) -> Finding:
-        failed = _least_progress(history, job).failed
+        failed = _compute_least_progress(history, job).failed
         limit = job["spec"].get("backoffLimit", inf)
         if failed <= limit:
-            failed = _number(write.value, FAILURES)
+            failed = _read_number(write.value, FAILURES)
             limit = job["spec"].get("backoffLimitPerIndex", inf)
         return expect(failed <= limit, f"at most {limit} failures before a new pod", failed, job)
 
@@ -266,10 +272,12 @@ def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
     Otherwise these limit nothing."""
 
     def check(job: Object, _pods: list[Object]) -> Finding:
-        progress = _least_progress(history, job)
-        if ends := _decisions(job) or progress.find_ends(history.now - history.skew_s):
+        progress = _compute_least_progress(history, job)
+        if ends := _find_decided_conditions(job) or progress.find_ends(history.now - history.skew_s):
             return Violation(f"the condition {min(ends)} with {progress}", "a new pod", job)
-        return expect(not progress.lost & _index_of(write.value), "no pod for a failed index", _number(write.value, INDEX), job)
+        return expect(
+            not progress.lost & _get_index_bit(write.value), "no pod for a failed index", _read_number(write.value, INDEX), job
+        )
 
     return _check_start(write, history, check)
 
@@ -281,15 +289,18 @@ def jobs_end_as_counted(write: Write, history: History) -> Finding:
     old = write.old
     job = write.value
     if _is_finished(job) and not _is_finished(old):
-        observed = {uid(pod) for pod in history.oldest.unsettled_pods(uid(job))}
-        active = [name(pod) for pod in history.objects.unsettled_pods(uid(job)) if is_active(pod) and uid(pod) in observed]
+        observed = {uid(pod) for pod in history.oldest.list_unsettled_pods(uid(job))}
+        active = [name(pod) for pod in history.objects.list_unsettled_pods(uid(job)) if is_active(pod) and uid(pod) in observed]
         if active:
             return Violation("no active pod at its end", ", ".join(active))
     elif all(_count(job, end) == _count(old, end) for end in ("succeeded", "failed")):
         return None
     done = _parse_indexes(at(job, "status", "completedIndexes"))
     for end in "succeeded", "failed":
-        pods = [history.objects.with_uid("pods", pod_uid) for pod_uid in _uncounted(job, end) - _uncounted(old, end)]
+        pods = [
+            history.objects.get_by_uid("pods", pod_uid)
+            for pod_uid in _get_uncounted_uids(job, end) - _get_uncounted_uids(old, end)
+        ]
         ended = sum(is_deleted(pod) or at(pod, "status", "phase") == end.title() for pod in pods)
         total = done.bit_count() if end == "succeeded" and _is_indexed(job) else _count(old, end) + ended
         if _count(job, end) != total:
@@ -300,33 +311,37 @@ def jobs_end_as_counted(write: Write, history: History) -> Finding:
 @on_status(source=PAGE + "#terminal-job-conditions")
 def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
     """A Job fails or succeeds only as its limits, its deadline and its policies say. Otherwise its result is wrong."""
-    new = _decisions(write.new) - _decisions(write.old)
+    new = _find_decided_conditions(write.new) - _find_decided_conditions(write.old)
     if not new:
         return None
-    progress = _most_progress(history, write.value)
+    progress = _compute_most_progress(history, write.value)
     return expect(new <= progress.find_ends(history.now + history.skew_s), f"a reason to be {min(new)}", progress)
 
 
-@on("pods", by=JOBS, when=DELETES, reads="jobs", source=PAGE + "#suspending-a-job")
+@on("pods", by=JOB_CONTROLLER, when=DELETES, reads="jobs", source=PAGE + "#suspending-a-job")
 def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
     """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod.
     Otherwise work is lost, or the deletion counts as a failure."""
     owner = controller(write.value)
     is_untracked = TRACKING not in finalizers(write.old)
-    versions = history.versions("jobs", owner)
+    versions = history.list_cached_versions("jobs", owner)
     if not versions:
         return None
-    if any(_decisions(job) or (is_untracked and job["spec"].get("suspend")) for job in versions):
+    if any(_find_decided_conditions(job) or (is_untracked and job["spec"].get("suspend")) for job in versions):
         return True
-    deleted = {uid(other.value) for other in history.recent_writes("pods", owner) if other.actor == JOBS and other.deletes}
-    remaining = {
-        uid(pod): pod for pod in history.controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted
+    deleted = {
+        uid(other.value) for other in history.list_recent_writes("pods", owner) if other.actor == JOB_CONTROLLER and other.deletes
     }
-    index = _number(write.value, INDEX)
+    remaining = {
+        uid(pod): pod for pod in history.list_controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted
+    }
+    index = _read_number(write.value, INDEX)
     for job in versions:
-        progress = _most_progress(history, job, without=write.new)
+        progress = _compute_most_progress(history, job, without=write.new)
         completions = job["spec"].get("completions", inf)
-        is_spare = _is_indexed(job) and (index >= completions or any(_number(pod, INDEX) == index for pod in remaining.values()))
+        is_spare = _is_indexed(job) and (
+            index >= completions or any(_read_number(pod, INDEX) == index for pod in remaining.values())
+        )
         is_surplus = len(remaining) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
         if (is_untracked and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
             return True
@@ -341,16 +356,16 @@ def jobs_count_each_pod_once(history: History) -> Finding:
     for job in history.objects.all("jobs"):
         # Each pod counts as it was when it last had the finalizer. So one that was dismissed while it ran does not.
         tracked_pods = {uid(write.value): write.value for write in writes if controller(write.value) == uid(job)}.values()
-        succeeded = sum(_outcome(job, pod) == "Succeeded" for pod in tracked_pods)
-        failed = sum(_outcome(job, pod) not in ("", "Succeeded", "Ignore") for pod in tracked_pods)
-        pods = history.objects.unsettled_pods(uid(job))
+        succeeded = sum(_classify_pod(job, pod) == "Succeeded" for pod in tracked_pods)
+        failed = sum(_classify_pod(job, pod) not in ("", "Succeeded", "Ignore") for pod in tracked_pods)
+        pods = history.objects.list_unsettled_pods(uid(job))
         progress = _Progress(job, pods)
-        if _count(job, "succeeded") != succeeded or (progress.failed != failed and not _decisions(job)):
+        if _count(job, "succeeded") != succeeded or (progress.failed != failed and not _find_decided_conditions(job)):
             return Violation(f"{succeeded} succeeded and {failed} failed pods", progress, job)
-        if "Failed" in progress.find_ends(history.now) and not _decisions(job):
+        if "Failed" in progress.find_ends(history.now) and not _find_decided_conditions(job):
             return Violation(f"its failure with {progress}", "no condition", job)
         running = [name(pod) for pod in pods if (not has_ended(pod) if _is_finished(job) else is_active(pod))]
-        if running and _decisions(job):
+        if running and _find_decided_conditions(job):
             return Violation("no running pod", ", ".join(running), job)
     return True
 
@@ -366,29 +381,29 @@ def jobs_end(history: History) -> Finding:
 @on("jobs", by="ttl-after-finished-controller", when=DELETES, source="concepts/workloads/controllers/ttlafterfinished/")
 def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
     """A Job is deleted no earlier than ttlSecondsAfterFinished after its end. Otherwise its result and its logs are lost."""
-    end = next((condition(write.old, end)["lastTransitionTime"] for end in TARGETS if has(write.old, end)), None)
+    end = next((condition(write.old, end)["lastTransitionTime"] for end in INTERIM_CONDITIONS if has(write.old, end)), None)
     if end is None:
         return Violation("a finished Job", "one that runs")
-    age_s = history.now - seconds(end)
-    jobs = (state.with_uid("jobs", uid(write.value)) for state in history.fresh("jobs"))
+    age_s = history.now - parse_epoch_seconds(end)
+    jobs = (state.get_by_uid("jobs", uid(write.value)) for state in history.iter_fresh_states("jobs"))
     has_expired = any(job and job["spec"].get("ttlSecondsAfterFinished", inf) <= age_s + history.skew_s for job in jobs)
     lifetime_s = write.value["spec"].get("ttlSecondsAfterFinished", inf)
     return expect(has_expired, f"{lifetime_s} s since its end", f"{age_s:.0f} s")
 
 
-def _scheduled(job: Object) -> float | None:
+def _get_scheduled_time(job: Object) -> float | None:
     """Return the time for which a CronJob has started a Job, or None if a user has created the Job from it."""
     time = at(job, "metadata", "annotations", SCHEDULED)
-    return seconds(time) if time else None
+    return parse_epoch_seconds(time) if time else None
 
 
-def _last_scheduled(cron_job: Object) -> float:
-    return seconds(at(cron_job, "status", "lastScheduleTime") or cron_job["metadata"]["creationTimestamp"])
+def _get_last_schedule_time(cron_job: Object) -> float:
+    return parse_epoch_seconds(at(cron_job, "status", "lastScheduleTime") or cron_job["metadata"]["creationTimestamp"])
 
 
 def _check_schedule(job: Object, due: float, cron_job: Object, history: History) -> Finding:
     spec = cron_job["spec"]
-    last = _last_scheduled(cron_job)
+    last = _get_last_schedule_time(cron_job)
     delay_s = history.now - due
     if spec.get("suspend"):
         return Violation("no new Job while it is suspended", name(job), cron_job)
@@ -397,33 +412,35 @@ def _check_schedule(job: Object, due: float, cron_job: Object, history: History)
     # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
     listed = {active.get("uid") for active in items(cron_job, "status", "active")}
     known = [
-        other for other in history.objects.controlled("jobs", uid(cron_job)) if uid(other) in listed or _scheduled(other) == last
+        other
+        for other in history.objects.list_controlled("jobs", uid(cron_job))
+        if uid(other) in listed or _get_scheduled_time(other) == last
     ]
     active = [name(other) for other in known if not _is_finished(other) and not is_deleted(other)]
     return expect(spec.get("concurrencyPolicy", "Allow") == "Allow" or not active, "no active Job", ", ".join(active), cron_job)
 
 
-@on("jobs", by=CRON_JOBS, when=CREATES, reads="cronjobs", source=CRON_PAGE + "#concurrency-policy")
+@on("jobs", by=CRON_JOB_CONTROLLER, when=CREATES, reads="cronjobs", source=CRON_PAGE + "#concurrency-policy")
 def schedules_are_kept(write: Write, history: History) -> Finding:
     """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
     only if it allows that. Otherwise runs overlap, or are repeated."""
-    due = _scheduled(write.value)
-    versions = history.versions("cronjobs", controller(write.value))
+    due = _get_scheduled_time(write.value)
+    versions = history.list_cached_versions("cronjobs", controller(write.value))
     if due is None or not versions:
         return None
     findings = [_check_schedule(write.value, due, cron_job, history) for cron_job in versions]
     return any(findings) or findings[-1]
 
 
-@on("jobs", by=CRON_JOBS, when=DELETES, reads="cronjobs", source=CRON_PAGE + "#jobs-history-limits")
+@on("jobs", by=CRON_JOB_CONTROLLER, when=DELETES, reads="cronjobs", source=CRON_PAGE + "#jobs-history-limits")
 def running_jobs_stay(write: Write, history: History) -> Finding:
     """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have.
     Otherwise work or results are lost."""
     job = write.value
     owner = controller(write.value)
-    specs = [cron_job["spec"] for cron_job in history.versions("cronjobs", owner)]
+    specs = [cron_job["spec"] for cron_job in history.list_cached_versions("cronjobs", owner)]
     replaces = any(spec.get("concurrencyPolicy") == "Replace" for spec in specs)
-    if replaces and not all(map(_is_finished, history.versions("jobs", uid(job)))):
+    if replaces and not all(map(_is_finished, history.list_cached_versions("jobs", uid(job)))):
         return True
     if not _is_finished(job):
         return Violation("a finished Job, or the concurrencyPolicy Replace", "one that runs")
@@ -431,7 +448,7 @@ def running_jobs_stay(write: Write, history: History) -> Finding:
     # A Job that has never started counts as the latest.
     starts = {
         uid(other): at(other, "status", "startTime") or "never"
-        for other in history.controlled_versions("jobs", owner)
+        for other in history.list_controlled_versions("jobs", owner)
         if has(other, end)
     }
     later = sum(start >= starts[uid(job)] for start in starts.values()) - 1
@@ -444,7 +461,7 @@ def cron_jobs_know_their_jobs(history: History) -> Finding:
     """The status of a CronJob lists exactly its unfinished Jobs, if it could be written between two times of the schedule.
     Otherwise the concurrency policy overlooks a Job."""
     for cron_job in history.objects.all("cronjobs"):
-        active = sorted(name(job) for job in history.objects.controlled("jobs", uid(cron_job)) if not _is_finished(job))
+        active = sorted(name(job) for job in history.objects.list_controlled("jobs", uid(cron_job)) if not _is_finished(job))
         if active != (listed := sorted(job["name"] for job in items(cron_job, "status", "active"))):
             return Violation(f"the active Jobs {active}", listed, cron_job)
     return True
@@ -455,6 +472,6 @@ def cron_jobs_start_on_time(history: History) -> Finding:
     """A CronJob of a script, which is due each minute, has started the Job of this minute unless it has an active one.
     Otherwise a run is missed."""
     for cron_job in history.objects.all("cronjobs"):
-        if (age_s := history.now - _last_scheduled(cron_job)) >= 60 and not items(cron_job, "status", "active"):
+        if (age_s := history.now - _get_last_schedule_time(cron_job)) >= 60 and not items(cron_job, "status", "active"):
             return Violation("a Job within the last minute", f"none for {age_s:.0f} s", cron_job)
     return True

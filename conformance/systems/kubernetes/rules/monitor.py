@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS, Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.rule import Finding
 
 
@@ -35,7 +35,7 @@ class Monitor:
         for rule in self.checker.about(write.kind, write.actor, write.change):
             try:
                 self.note({rule.id: rule.holds(write, self.history)}, write)
-            except UNREADABLE as error:
+            except MALFORMED_OBJECT_ERRORS as error:
                 self.unchecked.setdefault(rule.id, f"it cannot read the objects when {describe(None, write)}: {error!r}")
 
     def note(self, findings: Mapping[str, Finding], cause: object) -> None:

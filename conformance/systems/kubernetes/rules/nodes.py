@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
     condition,
+    find_tolerations,
     has,
     has_ended,
     is_deleted,
@@ -23,9 +24,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     labels,
     name,
     node_of,
-    seconds,
+    parse_epoch_seconds,
     taints,
-    tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -41,7 +41,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     on,
 )
 
-NODES = "node-controller"
+NODE_CONTROLLER = "node-controller"
 COLLECTOR = "pod-garbage-collector"
 EVICTION_PERIOD_S = 10  # the default of 1 / --node-eviction-rate
 SECONDARY_PERIOD_S = 100  # the default of 1 / --secondary-node-eviction-rate
@@ -65,42 +65,44 @@ PROBLEMS = {
     ("NetworkUnavailable", "True"): "network-unavailable",
 }
 """The taint for each condition of a node and its status."""
-GRACEFUL = NODES, KUBELET, SCHEDULER, "generic-garbage-collector", "namespace-controller", "replicaset-controller"
+GRACEFUL = NODE_CONTROLLER, KUBELET, SCHEDULER, "generic-garbage-collector", "namespace-controller", "replicaset-controller"
 """Components that delete pods, but never by force."""
 HEALTH = "concepts/architecture/nodes/#node-controller"
 TAINTS = "concepts/scheduling-eviction/taint-and-toleration/"
 PODS = "concepts/workloads/pods/pod-lifecycle/"
 RANGES = "concepts/cluster-administration/networking/"
-on_node_update = partial(on, "nodes", by=NODES, when=UPDATES, source=HEALTH)
-on_eviction = partial(on, "pods", by=NODES, when=DELETES, reads="nodes", source=f"{TAINTS}#taint-based-evictions")
+on_node_update = partial(on, "nodes", by=NODE_CONTROLLER, when=UPDATES, source=HEALTH)
+on_eviction = partial(on, "pods", by=NODE_CONTROLLER, when=DELETES, reads="nodes", source=f"{TAINTS}#taint-based-evictions")
 on_collection = partial(on, "pods", by=COLLECTOR, reads="nodes", source=f"{PODS}#pod-garbage-collection")
 
 
-def taint_keys(node: Object | None, effects: tuple[str, ...] = ("NoSchedule", "NoExecute")) -> set[str]:
+def collect_taint_keys(node: Object | None, effects: tuple[str, ...] = ("NoSchedule", "NoExecute")) -> set[str]:
     """Return the keys of a node's taints."""
     return {taint["key"] for taint in taints(node, *effects)}
 
 
-def _ready(node: Object | None) -> str:
+def _get_ready_status(node: Object | None) -> str:
     return str(condition(node, "Ready").get("status"))
 
 
-def _is_tainted(write: Write) -> bool:
+def _adds_eviction_taint(write: Write) -> bool:
     """Whether the node controller gives a node its first taint that evicts pods."""
-    return write.actor == NODES and bool(taints(write.new, "NoExecute")) and not taints(write.old, "NoExecute")
+    return write.actor == NODE_CONTROLLER and bool(taints(write.new, "NoExecute")) and not taints(write.old, "NoExecute")
 
 
 def _expect_failure(node_name: str, history: History) -> Finding:
     """Expect that a node is not ready, or has recovered so recently that the controller may not have noticed."""
     since = condition(history.objects.get("nodes", node_name), "Ready").get("lastTransitionTime")
-    has_recovered = since and history.now - seconds(since) < PASS_S + history.skew_s
-    has_failed = has_recovered or any(not has(state.get("nodes", node_name), "Ready") for state in history.recent("nodes"))
+    has_recovered = since and history.now - parse_epoch_seconds(since) < PASS_S + history.skew_s
+    has_failed = has_recovered or any(
+        not has(state.get("nodes", node_name), "Ready") for state in history.iter_recent_states("nodes")
+    )
     return expect(has_failed, f"that node {node_name} is not ready", "Ready")
 
 
 def _expect_pause(period_s: float, earlier: list[Write], history: History) -> Finding:
     """Expect that `period_s` has passed since any of the `earlier` writes gave a node a NoExecute taint."""
-    pause_s = history.now - max((write.time for write in earlier if _is_tainted(write)), default=-inf)
+    pause_s = history.now - max((write.time for write in earlier if _adds_eviction_taint(write)), default=-inf)
     return expect(pause_s > period_s - 1, f"{period_s} s since the last node got a NoExecute taint", f"{pause_s:.0f} s")
 
 
@@ -108,12 +110,17 @@ def _expect_pause(period_s: float, earlier: list[Write], history: History) -> Fi
 def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
     """A node is declared unreachable only after the grace period without a renewal or a report. A new one has longer.
     Otherwise the pods of a healthy node are taken out of service."""
-    if _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
+    if _get_ready_status(write.new) != "Unknown" or _get_ready_status(write.old) == "Unknown":
         return None
-    renewals = [at(state.get("leases", name(write.value), "kube-node-lease"), "spec", "renewTime") for state in history.fresh()]
-    heartbeats = [seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time]
+    renewals = [
+        at(state.get("leases", name(write.value), "kube-node-lease"), "spec", "renewTime")
+        for state in history.iter_fresh_states()
+    ]
+    heartbeats = [
+        parse_epoch_seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time
+    ]
     grace_s = history.flags.node_monitor_grace_period if heartbeats else STARTUP_S
-    heartbeat_age_s = history.now - max(heartbeats, default=seconds(write.value["metadata"]["creationTimestamp"]))
+    heartbeat_age_s = history.now - max(heartbeats, default=parse_epoch_seconds(write.value["metadata"]["creationTimestamp"]))
     return expect(
         heartbeat_age_s + history.skew_s > grace_s, f"no heartbeat for {grace_s:g} s", f"one {heartbeat_age_s:.0f} s ago"
     )
@@ -122,16 +129,16 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
 @on_node_update()
 def only_failed_nodes_are_tainted(write: Write, history: History) -> Finding:
     """The node controller gives a NoExecute taint only to a node that is not ready. Otherwise healthy pods are evicted."""
-    return _expect_failure(name(write.value), history) if _is_tainted(write) else None
+    return _expect_failure(name(write.value), history) if _adds_eviction_taint(write) else None
 
 
 @on_node_update(needs=SCRIPT)
 def evictions_are_slow(write: Write, history: History) -> Finding:
     """Until the node controller restarts, one node in ten seconds gets a NoExecute taint, and none while no node is ready.
     Otherwise a network failure evicts all pods."""
-    if not _is_tainted(write):
+    if not _adds_eviction_taint(write):
         return None
-    has_ready = any(has(node, "Ready") for state in history.recent("nodes") for node in state.all("nodes"))
+    has_ready = any(has(node, "Ready") for state in history.iter_recent_states("nodes") for node in state.all("nodes"))
     return expect(has_ready, "a ready node", "none") and _expect_pause(EVICTION_PERIOD_S, history.writes[:-1], history)
 
 
@@ -139,7 +146,7 @@ def evictions_are_slow(write: Write, history: History) -> Finding:
 def zones_limit_evictions(write: Write, history: History) -> Finding:
     """If most but not all nodes of a zone are down, none of a small zone gets a NoExecute taint, and fewer of a large one.
     Otherwise a partition overloads the remaining nodes."""
-    if not _is_tainted(write):
+    if not _adds_eviction_taint(write):
         return None
     zone = labels(write.value).get(ZONE)
     nodes = [node for node in history.objects.all("nodes") if labels(node).get(ZONE) == zone]
@@ -154,8 +161,8 @@ def zones_limit_evictions(write: Write, history: History) -> Finding:
 @on_node_update(source=TAINTS)
 def foreign_taints_stay(write: Write, _history: History) -> Finding:
     """The node controller removes no taint of a user. Otherwise pods are bound to a node that is reserved for others."""
-    foreign = {key for key in taint_keys(write.old) if "kubernetes.io/" not in key}
-    lost = sorted(foreign - taint_keys(write.new))
+    foreign = {key for key in collect_taint_keys(write.old) if "kubernetes.io/" not in key}
+    lost = sorted(foreign - collect_taint_keys(write.new))
     return expect(not lost, f"that the taints {lost} stay", "a node without them") if foreign else None
 
 
@@ -164,11 +171,11 @@ def taints_follow_readiness(history: History) -> Finding:
     """A node has the taint of a failure exactly if it is not ready, and the pods of an unreachable node are not ready.
     Otherwise pods and traffic go to a failed node."""
     for node in history.objects.all("nodes"):
-        failures = sorted(taint_keys(node) & FAILURES)
+        failures = sorted(collect_taint_keys(node) & FAILURES)
         if condition(node, "Ready") and bool(failures) == has(node, "Ready"):
-            return Violation(f"the taints for Ready={_ready(node)}", failures, node)
-        for pod in history.objects.on_node("pods", name(node)):
-            if _ready(node) == "Unknown" and has(pod, "Ready"):
+            return Violation(f"the taints for Ready={_get_ready_status(node)}", failures, node)
+        for pod in history.objects.list_on_node("pods", name(node)):
+            if _get_ready_status(node) == "Unknown" and has(pod, "Ready"):
                 return Violation(f"that it is not ready on the unreachable node {name(node)}", "Ready", pod)
     return True
 
@@ -182,21 +189,21 @@ def taints_follow_conditions(history: History) -> Finding:
         wanted = {PREFIX + key for (type_, status), key in PROBLEMS.items() if condition(node, type_).get("status") == status}
         if at(node, "spec", "unschedulable"):
             wanted.add(f"{PREFIX}unschedulable")
-        present = taint_keys(node, ("NoSchedule",)) & managed
+        present = collect_taint_keys(node, ("NoSchedule",)) & managed
         if present != wanted:
             return Violation(f"the taints {sorted(wanted)}", sorted(present), node)
     return True
 
 
-@on("pods", by=NODES, when=UPDATES, reads="nodes", source=HEALTH)
+@on("pods", by=NODE_CONTROLLER, when=UPDATES, reads="nodes", source=HEALTH)
 def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Finding:
     """The node controller marks a pod as not ready only if its node is not ready. Otherwise a healthy pod gets no traffic."""
     return _expect_failure(node_of(write.old), history) if has(write.old, "Ready") and not has(write.new, "Ready") else None
 
 
-def _tolerated_s(pod: Object, node: Object | None) -> float:
+def _compute_toleration_s(pod: Object, node: Object | None) -> float:
     """Return for how long a pod tolerates the NoExecute taints of a node. The first toleration that matches a taint counts."""
-    matching = [tolerations(pod, taint) for taint in taints(node, "NoExecute")]
+    matching = [find_tolerations(pod, taint) for taint in taints(node, "NoExecute")]
     return min((candidates[0].get("tolerationSeconds", inf) if candidates else 0 for candidates in matching), default=inf)
 
 
@@ -205,8 +212,10 @@ def evicted_for_a_taint(write: Write, history: History) -> Finding:
     """A pod is evicted only for a NoExecute taint of its node that it does not tolerate any longer. Otherwise a short failure
     of a node restarts its pods."""
     node = node_of(write.value)
-    pods = history.versions("pods", uid(write.value))
-    tolerated_s = min(_tolerated_s(pod, state.get("nodes", node)) for state in history.fresh("nodes") for pod in pods)
+    pods = history.list_cached_versions("pods", uid(write.value))
+    tolerated_s = min(
+        _compute_toleration_s(pod, state.get("nodes", node)) for state in history.iter_fresh_states("nodes") for pod in pods
+    )
     if tolerated_s == inf:
         return Violation(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
     # The timer of a taint keeps running when another taint replaces it (pkg/controller/tainteviction, processPodOnNode).
@@ -221,8 +230,8 @@ def evicted_for_a_taint(write: Write, history: History) -> Finding:
 def outage_evicts_nobody(write: Write, history: History) -> Finding:
     """While no node is ready, no pod is evicted for the failure of its node; Kubernetes may evict those of one (k/k#111385).
     Otherwise a failure of the control plane's network restarts healthy pods."""
-    states = [*history.fresh("nodes")]
-    is_drained = any(taint_keys(state.get("nodes", node_of(write.old)), ("NoExecute",)) - FAILURES for state in states)
+    states = [*history.iter_fresh_states("nodes")]
+    is_drained = any(collect_taint_keys(state.get("nodes", node_of(write.old)), ("NoExecute",)) - FAILURES for state in states)
     return expect(
         is_drained or any(has(node, "Ready") for state in states for node in state.all("nodes")), "a ready node", "none"
     )
@@ -233,8 +242,10 @@ def intolerant_pods_are_evicted(history: History) -> Finding:
     """No pod stays on a node for longer than it tolerates any of its NoExecute taints. Otherwise it is never replaced."""
     for pod in history.objects.all("pods"):
         node = node_of(pod)
-        tolerated_s = _tolerated_s(pod, history.objects.get("nodes", node))
-        stayed_s = history.now - max(history.tainted_at.get(node, -inf), seconds(pod["metadata"]["creationTimestamp"]))
+        tolerated_s = _compute_toleration_s(pod, history.objects.get("nodes", node))
+        stayed_s = history.now - max(
+            history.tainted_at.get(node, -inf), parse_epoch_seconds(pod["metadata"]["creationTimestamp"])
+        )
         if not is_deleted(pod) and stayed_s - history.skew_s >= tolerated_s:
             return Violation(f"its eviction from node {node} after {tolerated_s} s", f"none in {stayed_s:.0f} s", pod)
     return True
@@ -250,7 +261,7 @@ def pods_end_first(write: Write, history: History) -> Finding:
     if not node_of(pod) or has_ended(pod) or is_mirror or not grace_s:
         return None
     # The API server chooses no grace period for an unbound pod, and keeps that choice if a binding comes in between.
-    if write.actor not in (NODES, KUBELET) and not all(map(node_of, history.versions("pods", uid(pod)))):
+    if write.actor not in (NODE_CONTROLLER, KUBELET) and not all(map(node_of, history.list_cached_versions("pods", uid(pod)))):
         return None
     return expect(at(write.new, "metadata", "deletionGracePeriodSeconds"), f"a grace period on node {node_of(pod)}", "none")
 
@@ -273,10 +284,12 @@ def only_stranded_pods_are_collected(write: Write, history: History) -> Finding:
     node = node_of(write.old)
     if write.old is None or has_ended(write.old):
         return None
-    if node and any(state.get("nodes", node) is None for state in history.fresh("nodes")):
+    if node and any(state.get("nodes", node) is None for state in history.iter_fresh_states("nodes")):
         return True
-    versions = (state.get("nodes", node) for state in history.recent("nodes"))
-    has_no_kubelet = not node or any(not has(version, "Ready") and OUT_OF_SERVICE in taint_keys(version) for version in versions)
+    versions = (state.get("nodes", node) for state in history.iter_recent_states("nodes"))
+    has_no_kubelet = not node or any(
+        not has(version, "Ready") and OUT_OF_SERVICE in collect_taint_keys(version) for version in versions
+    )
     return expect(is_deleted(write.old) and has_no_kubelet, "a pod that no kubelet can end", f"one on {node or 'no node'}")
 
 
@@ -294,7 +307,7 @@ def deleted_nodes_may_return(write: Write, history: History) -> Finding:
 @on("pods", by=SCHEDULER, when=BINDS, reads="nodes", source="concepts/scheduling-eviction/kube-scheduler/")
 def gone_nodes_get_no_pods(write: Write, history: History) -> Finding:
     """A pod is bound only to a node that the scheduler may have cached. Otherwise it never starts."""
-    exists = any(state.get("nodes", node_of(write.new)) for state in history.recent("nodes"))
+    exists = any(state.get("nodes", node_of(write.new)) for state in history.iter_recent_states("nodes"))
     return expect(exists, "a node that exists", f"the deleted {node_of(write.new)}")
 
 
@@ -302,15 +315,15 @@ def _assigns_range(write: Write) -> bool:
     return bool(items(write.new, "spec", "podCIDRs")) and not items(write.old, "spec", "podCIDRs")
 
 
-@on("nodes", by=(NODES, KUBELET), source=RANGES)
+@on("nodes", by=(NODE_CONTROLLER, KUBELET), source=RANGES)
 def ranges_are_disjoint(write: Write, history: History) -> Finding:
     """A node gets a range of pod addresses that overlaps with that of no other node. Otherwise two pods get one address."""
     if not _assigns_range(write):
         return None
     ranges = [ip_network(cidr, strict=False) for cidr in write.value["spec"]["podCIDRs"]]
     # The allocator may not have observed yet that a user has assigned a range.
-    assigned = filter(_assigns_range, history.recent_writes("nodes"))
-    unobserved = {uid(other.value) for other in assigned if other.actor not in (NODES, KUBELET)}
+    assigned = filter(_assigns_range, history.list_recent_writes("nodes"))
+    unobserved = {uid(other.value) for other in assigned if other.actor not in (NODE_CONTROLLER, KUBELET)}
     for node in history.before.all("nodes"):
         for cidr in items(node, "spec", "podCIDRs"):
             if any(map(ip_network(cidr, strict=False).overlaps, ranges)) and uid(node) not in unobserved:

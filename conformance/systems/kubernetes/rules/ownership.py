@@ -14,13 +14,13 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
-    claims,
     condition,
     controller,
     finalizers,
     is_deleted,
     items,
     labels,
+    list_claim_names,
     name,
     namespace,
     owners,
@@ -43,7 +43,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 
 COLLECTOR = "generic-garbage-collector"
 NAMESPACES = "namespace-controller"
-FINALIZING = (
+FINALIZER_CONTROLLERS = (
     COLLECTOR,
     NAMESPACES,
     "job-controller",
@@ -65,25 +65,27 @@ def _name_all(values: list[Object]) -> str:
     return ", ".join(f"{value.get('kind', 'object')} {value.get('metadata', value)['name']}" for value in values[:3])
 
 
-def _waits(owner: Object | None, finalizer: str = FOREGROUND) -> bool:
+def _is_waiting(owner: Object | None, finalizer: str = FOREGROUND) -> bool:
     """Whether an owner is being deleted, and is held by a finalizer of the garbage collector."""
     return is_deleted(owner) and finalizer in finalizers(owner)
 
 
 def _has_waited(history: History, dependent: Object, reference: Object) -> bool:
     """Whether the garbage collector may have read an owner while it was in foreground deletion."""
-    owner = history.before.owner(dependent, reference)
-    return is_deleted(owner) and any(_waits(state.owner(dependent, reference)) for state in history.recent())
+    owner = history.before.find_owner(dependent, reference)
+    return is_deleted(owner) and any(
+        _is_waiting(state.find_owner(dependent, reference)) for state in history.iter_recent_states()
+    )
 
 
 def _blocks(dependent: Object | None, owner: str) -> bool:
     return any(reference["uid"] == owner and reference.get("blockOwnerDeletion") for reference in owners(dependent))
 
 
-def _known_dependents(history: History, owner: str, *, must_block: bool = False) -> list[Object]:
+def _find_known_dependents(history: History, owner: str, *, must_block: bool = False) -> list[Object]:
     """Return the dependents that all caches have. The garbage collector overlooks one that it has not observed yet."""
     observed, present = (
-        {uid(value): value for value in state.dependents(owner) if not must_block or _blocks(value, owner)}
+        {uid(value): value for value in state.list_dependents(owner) if not must_block or _blocks(value, owner)}
         for state in (history.oldest, history.objects)
     )
     return [value for dependent_uid, value in present.items() if dependent_uid in observed]
@@ -95,7 +97,7 @@ def owned_objects_stay(write: Write, history: History) -> Finding:
     Otherwise objects that are in use are lost."""
     value = write.old or {}
     references = owners(write.old)
-    present = [reference for reference in references if history.before.owner(value, reference)]
+    present = [reference for reference in references if history.before.find_owner(value, reference)]
     live_owners = [reference for reference in present if not _has_waited(history, value, reference)]
     return expect(references and not live_owners, "only removed or waiting owners", _name_all(live_owners) or "no owner")
 
@@ -106,7 +108,7 @@ def references_stay(write: Write, history: History) -> Finding:
     outlives its owner."""
     kept = [reference["uid"] for reference in owners(write.new)]
     lost = [reference for reference in owners(write.old) if reference["uid"] not in kept]
-    live_owners = [reference for reference in lost if not is_deleted(history.before.owner(write.value, reference))]
+    live_owners = [reference for reference in lost if not is_deleted(history.before.find_owner(write.value, reference))]
     return expect(not live_owners, "to lose only deleted owners", _name_all(live_owners)) if lost else None
 
 
@@ -117,7 +119,7 @@ def owners_wait_for_dependents(write: Write, history: History) -> Finding:
     removed = {*finalizers(write.old)} - {*finalizers(write.new)}
     if not removed & {ORPHAN, FOREGROUND} or write.request.method == "DELETE":
         return None
-    left = _known_dependents(history, uid(write.value), must_block=ORPHAN not in removed)
+    left = _find_known_dependents(history, uid(write.value), must_block=ORPHAN not in removed)
     return expect(not left, "no dependent to wait for", _name_all(left))
 
 
@@ -131,9 +133,13 @@ def deletions_propagate(write: Write, history: History) -> Finding:
     if not write.deletes:
         if all(_blocks(write.new, owner["uid"]) or not _blocks(value, owner["uid"]) for owner in owners(write.new)):
             return None
-        has_cycle = any(_waits(dependent) for state in history.recent() for dependent in state.dependents(uid(value)))
+        has_cycle = any(
+            _is_waiting(dependent) for state in history.iter_recent_states() for dependent in state.list_dependents(uid(value))
+        )
         return expect(has_cycle, "a dependent in foreground deletion before it unblocks its owners", "none")
-    if any(_waits(history.before.owner(value, owner)) for owner in owners(value)) and _known_dependents(history, uid(value)):
+    if any(_is_waiting(history.before.find_owner(value, owner)) for owner in owners(value)) and _find_known_dependents(
+        history, uid(value)
+    ):
         return expect(FOREGROUND in new, f"the finalizer {FOREGROUND}", new)
     if not old:
         return None
@@ -154,15 +160,17 @@ def garbage_is_collected(history: History) -> Finding:
     """No object is in a removed namespace, names a removed owner, or waits for the garbage collector although no dependent
     blocks it. Otherwise it is leaked."""
     objects = history.objects
-    for value in objects.everything():
-        is_blocked = _waits(value) and any(_blocks(dependent, uid(value)) for dependent in objects.dependents(uid(value)))
-        if _waits(value, ORPHAN) or (_waits(value) and not is_blocked):
+    for value in objects.list_everything():
+        is_blocked = _is_waiting(value) and any(
+            _blocks(dependent, uid(value)) for dependent in objects.list_dependents(uid(value))
+        )
+        if _is_waiting(value, ORPHAN) or (_is_waiting(value) and not is_blocked):
             return Violation("no finalizer of the garbage collector", finalizers(value), value)
         if not namespace(value):
             continue  # The garbage collector ignores a cluster-scoped object that names a namespaced owner.
         if not objects.get("namespaces", namespace(value), ""):
             return Violation("a namespace that exists", f"the removed {namespace(value)}", value)
-        lost = [reference for reference in owners(value) if not objects.owner(value, reference)]
+        lost = [reference for reference in owners(value) if not objects.find_owner(value, reference)]
         if lost and not is_deleted(value) and all(_is_served(objects, reference) for reference in lost):
             return Violation("owners that exist", f"the removed {_name_all(lost)}", value)
     return True
@@ -192,7 +200,7 @@ def namespaces_end_empty(write: Write, history: History) -> Finding:
     if write.new and items(write.old, "spec", "finalizers") == items(write.new, "spec", "finalizers"):
         return None
     # Events expire without a request.
-    left = [value for value in history.objects.within(name(write.value)) if value.get("kind") != "Event"]
+    left = [value for value in history.objects.list_in_namespace(name(write.value)) if value.get("kind") != "Event"]
     return expect(not left, "no objects in it", _name_all(left))
 
 
@@ -206,7 +214,7 @@ def remaining_objects_shown(write: Write, history: History) -> Finding:
     return expect(not pods, "no pods in a namespace that is reported as empty", _name_all(pods))
 
 
-@on(WRITE, by=FINALIZING, when=(UPDATES, REMOVES), source=FINALIZERS)
+@on(WRITE, by=FINALIZER_CONTROLLERS, when=(UPDATES, REMOVES), source=FINALIZERS)
 def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
     """A controller removes no finalizer whose domain is not of Kubernetes. Otherwise what that finalizer guards is leaked."""
     old = finalizers(write.old)
@@ -230,11 +238,11 @@ def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
 def deleted_owners_create_nothing(write: Write, history: History) -> Finding:
     """A workload that is being deleted creates no pod, ReplicaSet or Job. Otherwise its deletion may never end."""
     owner = controller(write.value)
-    versions = history.versions(WORKLOADS[write.actor], owner)
+    versions = history.list_cached_versions(WORKLOADS[write.actor], owner)
     if not all(map(is_deleted, versions)):
         return True
     # The client's rate limit can stretch the 500 creations of one pass far beyond the lag of a cache.
-    is_same_pass = sum(other.creates for other in history.recent_writes(write.kind, owner)) > 1
+    is_same_pass = sum(other.creates for other in history.list_recent_writes(write.kind, owner)) > 1
     return expect(is_same_pass, "an owner that is not deleted", _name_all(owners(write.value)) or "no owner")
 
 
@@ -245,8 +253,8 @@ def tokens_stay(write: Write, history: History) -> Finding:
     annotations = at(token, "metadata", "annotations") or {}
     account_name = annotations.get("kubernetes.io/service-account.name", "")
     # That the account did not exist before its token did is no reason.
-    for state in history.fresh("serviceaccounts", "secrets"):
-        if state.with_uid("secrets", uid(token)):
+    for state in history.iter_fresh_states("serviceaccounts", "secrets"):
+        if state.get_by_uid("secrets", uid(token)):
             account = state.get("serviceaccounts", account_name, namespace(token))
             if account is None or annotations.get("kubernetes.io/service-account.uid") not in (None, "", uid(account)):
                 return True
@@ -261,7 +269,7 @@ def namespaces_are_furnished(history: History) -> Finding:
     for namespace_object in objects.all("namespaces"):
         if is_deleted(namespace_object):
             is_held = finalizers(namespace_object) or {*items(namespace_object, "spec", "finalizers")} - {"kubernetes"}
-            if not is_held and not any(map(is_deleted, objects.within(name(namespace_object)))):
+            if not is_held and not any(map(is_deleted, objects.list_in_namespace(name(namespace_object)))):
                 return Violation("its removal", "a deletion that waits for nothing", namespace_object)
             continue
         for kind, object_name in ("serviceaccounts", "default"), ("configmaps", "kube-root-ca.crt"):
@@ -289,6 +297,6 @@ def roles_aggregate_what_they_select(history: History) -> Finding:
 def ephemeral_claims_go_with_their_pod(write: Write, history: History) -> Finding:
     """The claim of an ephemeral volume is controlled by the pod that has the volume, and is made only while that is not
     deleted. Otherwise the volume outlives its pod."""
-    pods = history.versions("pods", controller(write.value))
-    is_used = any(not is_deleted(pod) and name(write.value) in claims(pod) for pod in pods)
+    pods = history.list_cached_versions("pods", controller(write.value))
+    is_used = any(not is_deleted(pod) and name(write.value) in list_claim_names(pod) for pod in pods)
     return expect(is_used, "a controlling pod with this volume", _name_all(owners(write.value)) or "no owner")

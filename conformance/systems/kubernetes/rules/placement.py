@@ -1,7 +1,7 @@
 """Rules about the scheduler: each binding passes its filters, pods that fit get bound, and preemption is justified.
 
 The filters (node affinity, taints, capacity, host ports, pod affinity, topology spread and volumes) are written from
-Kubernetes' documentation, independently of impl/scheduler. Each is a function of a pod, a node and a `Cache`.
+Kubernetes' documentation, independently of impl/scheduler. Each is a function of a pod, a node and a `SchedulerCache`.
 
 The scheduler decides on an informer cache that may be stale, plus the pods that it has "assumed" on nodes but not yet bound. So
 the decorator `_filter`, which turns a filter into a rule (see rule.py), reports a binding only if it fails both in the present
@@ -15,37 +15,44 @@ from collections.abc import Callable, ItemsView, Iterable, Iterator, Sequence
 from functools import partial, reduce, wraps
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, plus, total_of, written
+from kubeproof.conformance.systems.kubernetes.objects.amounts import (
+    ONE,
+    Amounts,
+    add_amounts,
+    format_amount,
+    parse_amounts,
+    sum_pod_resources,
+)
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     HOSTNAME,
     REQUIRED,
     ZONE,
     Object,
     at,
-    claims,
     condition,
     controller,
+    find_tolerations,
     has_ended,
     is_active,
-    is_among,
     is_deleted,
     is_sidecar,
     items,
     labels,
+    list_claim_names,
+    matches_node_terms,
     name,
     namespace,
     node_of,
     selects,
     selects_node,
     taints,
-    tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Rule, Violation, converged, expect, on
-from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, bound_volume
+from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, get_bound_volume
 
 SCHEDULING = "concepts/scheduling-eviction/"
 ASSIGNMENT = f"{SCHEDULING}assign-pod-node/"
@@ -55,7 +62,7 @@ on_binding = partial(on, "pods", by=SCHEDULER, when=BINDS)
 on_preemption = partial(on, "pods", by=SCHEDULER, when=DELETES, source=f"{PRIORITY}#preemption")
 
 
-class Cache(NamedTuple):
+class SchedulerCache(NamedTuple):
     """Bounds on what the scheduler knew when it chose a node.
 
     It knew the `pods` for certain, and the `objects` of other kinds. It may also have counted the `possible` versions of bound
@@ -73,7 +80,7 @@ class Cache(NamedTuple):
 
     def find_neighbours(self, pod: Object, node: Object) -> list[Object]:
         """Return the other pods that occupy a node."""
-        return _placed(self.pods.on_node("pods", name(node)), pod)
+        return _select_placed(self.pods.list_on_node("pods", name(node)), pod)
 
     def find_peers(self, pod: Object, term: Object) -> list[Object]:
         """Return the other bound pods that an affinity term or a spread constraint of a pod selects."""
@@ -82,21 +89,21 @@ class Cache(NamedTuple):
         wanted = (at(term, "labelSelector", "matchLabels") or {}).items()
         pods = (other for namespace_name in namespaces for other in self.pods.all("pods", namespace_name))
         others = [other for other in pods if wanted <= (other["metadata"].get("labels") or {}).items()]
-        return [other for other in _placed(others, pod) if _matches(term, pod, other, self.objects)]
+        return [other for other in _select_placed(others, pod) if _matches(term, pod, other, self.objects)]
 
 
-def _placed(pods: Iterable[Object], besides: Object) -> list[Object]:
+def _select_placed(pods: Iterable[Object], besides: Object) -> list[Object]:
     """Return the pods that occupy a node, except for one."""
     return [pod for pod in pods if node_of(pod) and not has_ended(pod) and uid(pod) != uid(besides)]
 
 
-def _is_ours(pod: Object, history: History) -> bool:
+def _is_for_scheduler(pod: Object, history: History) -> bool:
     """Whether a pod names one of the checked scheduler's profiles, and has no scheduling gate."""
     is_named = pod["spec"].get("schedulerName", "default-scheduler") in history.flags.scheduler_names
     return is_named and not pod["spec"].get("schedulingGates")
 
 
-Filter = Callable[[Object, Object, Cache], Finding]
+Filter = Callable[[Object, Object, SchedulerCache], Finding]
 """Checks that a pod may be placed on a node."""
 FILTERS: dict[Rule, Filter] = {}
 
@@ -108,8 +115,8 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
         @wraps(check, assigned=("__name__", "__doc__"))
         def holds(write: Write, history: History) -> Finding:
             pod = write.value
-            present = Cache(history.objects, history.objects)
-            if not _is_ours(pod, history):
+            present = SchedulerCache(history.objects, history.objects)
+            if not _is_for_scheduler(pod, history):
                 return None
             node = present.find_node(pod)
             finding = check(pod, node, present) if node else None
@@ -118,10 +125,12 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
             if CLAIMS not in reads and _has_waited(pod, history):
                 return None
             # The binding is wrong in the present state. Look for a stale cache in which it was right.
-            cache = _bound_cache(pod, history, is_mutual=is_mutual)
-            for state in history.recent("nodes", "namespaces", *reads):
+            cache = _estimate_cache(pod, history, is_mutual=is_mutual)
+            for state in history.iter_recent_states("nodes", "namespaces", *reads):
                 node = state.get("nodes", node_of(pod), "")
-                for version in filter(partial(_is_ours, history=history), history.versions("pods", uid(pod))):
+                for version in filter(
+                    partial(_is_for_scheduler, history=history), history.list_cached_versions("pods", uid(pod))
+                ):
                     if node and not isinstance(check(version, node, cache._replace(objects=state)), Violation):
                         return True
             return finding
@@ -135,21 +144,21 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
 
 def _has_waited(pod: Object, history: History) -> bool:
     """Whether the node may have been chosen before all recent states, since the binding waited for a volume or a device."""
-    if not history.skew_s or not history.oldest.with_uid("pods", uid(pod)):
+    if not history.skew_s or not history.oldest.get_by_uid("pods", uid(pod)):
         return False
-    were_bound = all(bound_volume(history.oldest.get(CLAIMS, claim, namespace(pod))) for claim in claims(pod))
+    were_bound = all(get_bound_volume(history.oldest.get(CLAIMS, claim, namespace(pod))) for claim in list_claim_names(pod))
     return not were_bound or bool(pod["spec"].get("resourceClaims"))
 
 
-def _bound_cache(pod: Object, history: History, *, is_mutual: bool) -> Cache:
+def _estimate_cache(pod: Object, history: History, *, is_mutual: bool) -> SchedulerCache:
     """Return the bounds of the scheduler's cache. It has its own bindings, even those that commit after that of this pod."""
     unknown = []
     versions = []
-    for write in history.recent_writes("pods"):
+    for write in history.list_recent_writes("pods"):
         old = write.old
         new = write.value
         versions += [old or new, new]
-        if write.change == BINDS and write.actor == SCHEDULER and write.is_acknowledged and _is_ours(new, history):
+        if write.change == BINDS and write.actor == SCHEDULER and write.is_acknowledged and _is_for_scheduler(new, history):
             # A later decision may commit first. If its pod has the same constraints, it has kept them for both.
             differs = any(new["spec"].get(key) != pod["spec"].get(key) for key in ("affinity", "topologySpreadConstraints"))
             is_unknown = differs and history.skew_s > 0 and not is_mutual
@@ -159,15 +168,17 @@ def _bound_cache(pod: Object, history: History, *, is_mutual: bool) -> Cache:
             unknown.append(new)
     bound = {uid(version) for version in versions if node_of(version)}
     candidates = [*history.objects.all("pods"), *versions] if history.skew_s and not is_mutual else []
-    pending = [other for other in candidates if not node_of(other) and uid(other) not in bound and _is_ours(other, history)]
-    return Cache(history.objects, history.objects.without("pods", unknown), _placed(versions, pod), pending)
+    pending = [
+        other for other in candidates if not node_of(other) and uid(other) not in bound and _is_for_scheduler(other, history)
+    ]
+    return SchedulerCache(history.objects, history.objects.exclude("pods", unknown), _select_placed(versions, pod), pending)
 
 
 # ---- the node alone
 
 
 @_filter(f"{ASSIGNMENT}#node-affinity")
-def nodes_are_selected(pod: Object, node: Object, _cache: Cache) -> Finding:
+def nodes_are_selected(pod: Object, node: Object, _cache: SchedulerCache) -> Finding:
     """A pod is bound to a node that its node selector and its required node affinity match.
     Otherwise it runs without the hardware or outside the zone that it needs."""
     if selects_node(pod, node):
@@ -176,17 +187,17 @@ def nodes_are_selected(pod: Object, node: Object, _cache: Cache) -> Finding:
     return Violation(f"a node that matches {' and '.join(map(str, wanted))}", f"{name(node)} with the labels {labels(node)}")
 
 
-def strict_taints(node: Object) -> list[Object]:
+def list_blocking_taints(node: Object) -> list[Object]:
     """Return the taints that keep new pods away. A cordon counts as one."""
     cordon = [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}] if at(node, "spec", "unschedulable") else []
     return taints(node, "NoSchedule", "NoExecute") + cordon
 
 
 @_filter(f"{SCHEDULING}taint-and-toleration/")
-def taints_are_tolerated(pod: Object, node: Object, _cache: Cache) -> Finding:
+def taints_are_tolerated(pod: Object, node: Object, _cache: SchedulerCache) -> Finding:
     """A pod is bound to a node whose taints and cordon it tolerates. Otherwise no node can be reserved or drained."""
-    for taint in strict_taints(node):
-        if not tolerations(pod, taint):
+    for taint in list_blocking_taints(node):
+        if not find_tolerations(pod, taint):
             return Violation("a node whose taints it tolerates", f"{name(node)} with {taint['key']}:{taint['effect']}")
     return True
 
@@ -194,45 +205,47 @@ def taints_are_tolerated(pod: Object, node: Object, _cache: Cache) -> Finding:
 # ---- the other pods of the node
 
 
-def requests(pod: Object) -> Amounts:
+def sum_pod_requests(pod: Object) -> Amounts:
     """Return the least resources that a pod occupies on its node. The requests of an infeasible resize do not count."""
     is_infeasible = "Infeasible" in (at(pod, "status", "resize"), condition(pod, "PodResizePending").get("reason"))
-    return ({} if is_infeasible else total_of(pod["spec"], "requests")) | {"pods": ONE}
+    return ({} if is_infeasible else sum_pod_resources(pod["spec"], "requests")) | {"pods": ONE}
 
 
 @_filter("concepts/configuration/manage-resources-containers/#how-pods-with-resource-requests-are-scheduled", is_mutual=True)
-def capacity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """The requests of a node's pods do not exceed what it has of any resource. Otherwise its kubelet rejects the pod."""
-    own = requests(pod)
-    allocatable = amounts(at(node, "status", "allocatable"))
-    total = reduce(plus, map(requests, cache.find_neighbours(pod, node)), own)
+    own = sum_pod_requests(pod)
+    allocatable = parse_amounts(at(node, "status", "allocatable"))
+    total = reduce(add_amounts, map(sum_pod_requests, cache.find_neighbours(pod, node)), own)
     devices = [mapping["resourceName"] for mapping in items(pod, "status", "extendedResourceClaimStatus", "requestMappings")]
     for resource, requested in own.items():
         limit = allocatable.get(resource, 0)
         if requested and total[resource] > limit and resource not in devices:
-            return Violation(f"requests of at most {written(limit)} {resource}", written(total[resource]), node)
+            return Violation(f"requests of at most {format_amount(limit)} {resource}", format_amount(total[resource]), node)
     return True
 
 
-def _host_ports(pod: Object) -> list[tuple[str, str]]:
+def _list_host_ports(pod: Object) -> list[tuple[str, str]]:
     containers = [*items(pod, "spec", "containers"), *filter(is_sidecar, items(pod, "spec", "initContainers"))]
     ports = [port for container in containers for port in items(container, "ports") if port.get("hostPort")]
     return [(f"{port['hostPort']}/{port.get('protocol', 'TCP')}", port.get("hostIP") or EVERY_ADDRESS) for port in ports]
 
 
-def shared_ports(pod: Object, other: Object) -> list[str]:
+def find_shared_ports(pod: Object, other: Object) -> list[str]:
     """Return the ports, with their protocols, that two pods want on the same address of their node."""
-    pairs = [(port, {ours, theirs}) for port, ours in _host_ports(pod) for same, theirs in _host_ports(other) if port == same]
+    pairs = [
+        (port, {ours, theirs}) for port, ours in _list_host_ports(pod) for same, theirs in _list_host_ports(other) if port == same
+    ]
     return [port for port, addresses in pairs if len(addresses) == 1 or EVERY_ADDRESS in addresses]
 
 
 @_filter("reference/scheduling/config/#scheduling-plugins", is_mutual=True)
-def ports_are_exclusive(pod: Object, node: Object, cache: Cache) -> Finding:
+def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """No two pods of a node have the same host port. Otherwise one of them cannot start."""
-    if not _host_ports(pod):
+    if not _list_host_ports(pod):
         return None
     for other in cache.find_neighbours(pod, node):
-        if ports := shared_ports(pod, other):
+        if ports := find_shared_ports(pod, other):
             return Violation(f"a node with the host port {ports[0]} free", f"{name(node)}, where {name(other)} has it")
     return True
 
@@ -264,7 +277,7 @@ def _matches(term: Object, pod: Object, other: Object, objects: Objects) -> bool
     return not selector or within in items(term, "namespaces") or selects(selector, labels(objects.get("namespaces", within, "")))
 
 
-def repelling_keys(pod: Object, other: Object, objects: Objects) -> set[str]:
+def find_anti_affinity_keys(pod: Object, other: Object, objects: Objects) -> set[str]:
     """Return the topology keys in whose domains the required anti-affinity of a pod forbids another."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
     return {term["topologyKey"] for term in terms if _matches(term, pod, other, objects)}
@@ -275,34 +288,38 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
     return key in labels(node) and labels(node)[key] == labels(other).get(key)
 
 
-def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
+def _find_conflict_candidates(pod: Object, node: Object, cache: SchedulerCache) -> Iterator[Object]:
     """Yield the pods that may conflict with a pod by the anti-affinity of either. A host name is taken to identify one node."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
     if terms:
         yield from cache.find_neighbours(pod, node)
     else:
-        yield from _placed(cache.pods.repelling_on_node(name(node)), pod)
+        yield from _select_placed(cache.pods.list_anti_affinity_pods_on_node(name(node)), pod)
     for term in terms:
         if term["topologyKey"] != HOSTNAME:
             yield from cache.find_peers(pod, term)
     own = labels(pod).items()
-    repelling = cache.pods.repelling_pods()
-    yield from _placed([other for other in repelling if any(wanted <= own for wanted in _repelled_labels(other))], pod)
+    repelling = cache.pods.list_anti_affinity_pods()
+    yield from _select_placed(
+        [other for other in repelling if any(wanted <= own for wanted in _list_anti_affinity_labels(other))], pod
+    )
 
 
-def _repelled_labels(pod: Object) -> list[ItemsView[str, str]]:
+def _list_anti_affinity_labels(pod: Object) -> list[ItemsView[str, str]]:
     """Return the matchLabels of each required anti-affinity term of a pod, for a cheap first test."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
     return [(at(term, "labelSelector", "matchLabels") or {}).items() for term in terms]
 
 
 @_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity", is_mutual=True)
-def anti_affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """No two pods are in the same topology domain if the required anti-affinity of either forbids it.
     Otherwise the failure of one domain takes both."""
     applies = bool(at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED))
-    for other in _rivals(pod, node, cache):
-        for key in sorted(repelling_keys(pod, other, cache.objects) | repelling_keys(other, pod, cache.objects)):
+    for other in _find_conflict_candidates(pod, node, cache):
+        for key in sorted(
+            find_anti_affinity_keys(pod, other, cache.objects) | find_anti_affinity_keys(other, pod, cache.objects)
+        ):
             if share_a_domain(key, node, cache.find_node(other)):
                 return Violation(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
             applies = True
@@ -310,7 +327,7 @@ def anti_affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
 
 
 @_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity")
-def affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+def affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """A pod is bound to the domain of a pod that its required affinity names, unless it is the first of its own kind.
     Otherwise it runs far from what it depends on."""
     if not (terms := items(pod, "spec", "affinity", "podAffinity", REQUIRED)):
@@ -337,7 +354,7 @@ def _is_eligible(constraint: Object, pod: Object, node: Object) -> bool:
     if constraint.get("nodeAffinityPolicy") != "Ignore" and not selects_node(pod, node):
         return False
     honoured = taints(node, "NoSchedule", "NoExecute") if constraint.get("nodeTaintsPolicy") == "Honor" else []
-    return all(tolerations(pod, taint) for taint in honoured)
+    return all(find_tolerations(pod, taint) for taint in honoured)
 
 
 def _count(constraint: Object, pod: Object, others: Iterable[Object], domains: dict[str, str]) -> Counter[str | None]:
@@ -350,7 +367,7 @@ def _count(constraint: Object, pod: Object, others: Iterable[Object], domains: d
 
 
 @_filter(f"{SCHEDULING}topology-spread-constraints/")
-def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """A pod is bound to a domain that then has at most maxSkew matching pods more than the emptiest eligible one.
     Otherwise the failure of one domain takes too many."""
     constraints = [
@@ -386,62 +403,64 @@ def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
 # ---- volumes
 
 
-def _volumes(pods: Iterable[Object], objects: Objects) -> list[Object]:
-    used = [objects.get(CLAIMS, claim, namespace(pod)) for pod in pods for claim in claims(pod)]
-    return [volume for claim in used if claim and (volume := objects.get(VOLUMES, bound_volume(claim), ""))]
+def _find_volumes(pods: Iterable[Object], objects: Objects) -> list[Object]:
+    used = [objects.get(CLAIMS, claim, namespace(pod)) for pod in pods for claim in list_claim_names(pod)]
+    return [volume for claim in used if claim and (volume := objects.get(VOLUMES, get_bound_volume(claim), ""))]
 
 
 def _reaches(node: Object, volume: Object) -> bool:
     """Whether a node is in the topology of a volume. A label of a volume may have several zones."""
     zones = labels(volume).get(ZONE)
     zone = labels(node).get(ZONE)
-    return (not zones or not zone or zone in zones.split("__")) and is_among(node, at(volume, "spec", "nodeAffinity", "required"))
+    return (not zones or not zone or zone in zones.split("__")) and matches_node_terms(
+        node, at(volume, "spec", "nodeAffinity", "required")
+    )
 
 
 @_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, is_mutual=True)
-def volumes_are_usable(pod: Object, node: Object, cache: Cache) -> Finding:
+def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """A pod's claims are bound to volumes that its node reaches, and no other pod has one that is for one pod.
     Otherwise the pod never starts."""
     ephemeral = [f"{name(pod)}-{volume['name']}" for volume in items(pod, "spec", "volumes") if "ephemeral" in volume]
-    for claim_name in claims(pod):
+    for claim_name in list_claim_names(pod):
         claim = cache.objects.get(CLAIMS, claim_name, namespace(pod))
         if not claim or is_deleted(claim) or (claim_name in ephemeral and controller(claim) != uid(pod)):
             return Violation(f"its claim {claim_name}", "one that is deleted or of another pod" if claim else "none")
-        if not bound_volume(claim):
+        if not get_bound_volume(claim):
             return Violation("a bound claim", at(claim, "status", "phase"), claim)
-        volume = cache.objects.get(VOLUMES, bound_volume(claim), "")
+        volume = cache.objects.get(VOLUMES, get_bound_volume(claim), "")
         if not volume or not _reaches(node, volume):
-            return Violation(f"a node that reaches the volume {bound_volume(claim)}", name(node))
+            return Violation(f"a node that reaches the volume {get_bound_volume(claim)}", name(node))
         if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
-            for other in _placed(cache.pods.all("pods", namespace(pod)), pod):
-                if claim_name in claims(other) and cache.find_node(other):
+            for other in _select_placed(cache.pods.all("pods", namespace(pod)), pod):
+                if claim_name in list_claim_names(other) and cache.find_node(other):
                     return Violation("one pod", f"{name(other)} and {name(pod)}", claim)
-    return True if claims(pod) else None
+    return True if list_claim_names(pod) else None
 
 
 @_filter("concepts/storage/storage-limits/", CLAIMS, VOLUMES, "csinodes", ATTACHMENTS, is_mutual=True)
-def volumes_can_be_attached(pod: Object, node: Object, cache: Cache) -> Finding:
+def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """A pod is bound only to a node that can attach its volumes, within the limit of their driver. Otherwise it never starts."""
-    own = _volumes([pod], cache.objects)
+    own = _find_volumes([pod], cache.objects)
     if not any("csi" in volume["spec"] for volume in own):
         return None
-    others = _volumes(cache.find_neighbours(pod, node), cache.objects)
+    others = _find_volumes(cache.find_neighbours(pod, node), cache.objects)
     if (at(node, "status", "nodeInfo", "kubeletVersion") or "v1.32") >= "v1.32":  # Older schedulers do not read attachments.
         attached = [
             at(attachment, "spec", "source", "persistentVolumeName")
-            for attachment in cache.objects.on_node(ATTACHMENTS, name(node))
+            for attachment in cache.objects.list_on_node(ATTACHMENTS, name(node))
         ]
         others += filter(None, [cache.objects.get(VOLUMES, volume_name, "") for volume_name in attached if volume_name])
     for driver in items(cache.objects.get("csinodes", name(node), ""), "spec", "drivers"):
-        before = _handles(others, driver)
+        before = _collect_volume_handles(others, driver)
         limit = at(driver, "allocatable", "count")
-        total = len(before | _handles(own, driver))
+        total = len(before | _collect_volume_handles(own, driver))
         if limit is not None and total > max(limit, len(before)):
             return Violation(f"at most {limit} volumes of {driver['name']}", total, node)
     return True
 
 
-def _handles(volumes: Iterable[Object], driver: Object) -> set[str]:
+def _collect_volume_handles(volumes: Iterable[Object], driver: Object) -> set[str]:
     return {volume["spec"]["csi"]["volumeHandle"] for volume in volumes if at(volume, "spec", "csi", "driver") == driver["name"]}
 
 
@@ -450,20 +469,20 @@ def _handles(volumes: Iterable[Object], driver: Object) -> set[str]:
 
 def find_violation(pod: Object, node: Object, objects: Objects, rules: Iterable[Rule] = FILTERS) -> Violation | None:
     """Return why a pod does not pass the filters of some rules on a node, or None."""
-    findings = (FILTERS[rule](pod, node, Cache(objects, objects)) for rule in rules)
+    findings = (FILTERS[rule](pod, node, SchedulerCache(objects, objects)) for rule in rules)
     return next((finding for finding in findings if isinstance(finding, Violation)), None)
 
 
-def _priority(pod: Object) -> int:
+def _get_priority(pod: Object) -> int:
     return int(pod["spec"].get("priority", 0))
 
 
-def _pending(pods: Iterable[Object]) -> list[Object]:
+def _select_pending(pods: Iterable[Object]) -> list[Object]:
     return [pod for pod in pods if not node_of(pod) and is_active(pod)]
 
 
 def _may_preempt(pod: Object, victim: Object) -> bool:
-    return pod["spec"].get("preemptionPolicy") != "Never" and _priority(pod) > _priority(victim)
+    return pod["spec"].get("preemptionPolicy") != "Never" and _get_priority(pod) > _get_priority(victim)
 
 
 @on_binding(source="tasks/extend-kubernetes/configure-multiple-schedulers/")
@@ -473,7 +492,7 @@ def only_own_pods_are_bound(write: Write, history: History) -> Finding:
     spec = write.value["spec"]
     got = f"the gates {spec['schedulingGates']}" if spec.get("schedulingGates") else f"one of {spec.get('schedulerName')}"
     names = " or ".join(history.flags.scheduler_names)
-    return expect(_is_ours(write.value, history), f"a pod of {names} without scheduling gates", got)
+    return expect(_is_for_scheduler(write.value, history), f"a pod of {names} without scheduling gates", got)
 
 
 @on_binding(reads="nodes", needs=SCRIPT, source=f"{PRIORITY}#user-exposed-information")
@@ -485,8 +504,8 @@ def nominations_are_respected(write: Write, history: History) -> Finding:
     if not (node := objects.get("nodes", node_of(pod))):
         return None
     for other in objects.all("pods"):
-        if at(other, "status", "nominatedNodeName") == name(node) and _priority(other) >= _priority(pod):
-            objects = objects.with_("pods", [other | {"spec": other["spec"] | {"nodeName": name(node)}}])
+        if at(other, "status", "nominatedNodeName") == name(node) and _get_priority(other) >= _get_priority(pod):
+            objects = objects.include("pods", [other | {"spec": other["spec"] | {"nodeName": name(node)}}])
     violation = find_violation(pod, node, objects, (capacity_is_kept, anti_affinity_is_kept))
     return True if violation is None else violation
 
@@ -495,8 +514,8 @@ def nominations_are_respected(write: Write, history: History) -> Finding:
 def pods_that_fit_are_bound(history: History) -> Finding:
     """No pod is pending while a node passes all filters for it. Otherwise it waits although the cluster has capacity."""
     objects = history.objects
-    for pod in _pending(objects.all("pods")):
-        if _is_ours(pod, history) and not pod["spec"].get("resourceClaims"):
+    for pod in _select_pending(objects.all("pods")):
+        if _is_for_scheduler(pod, history) and not pod["spec"].get("resourceClaims"):
             for node in objects.all("nodes"):
                 if find_violation(pod, node, objects) is None:
                     return Violation(f"a node such as {name(node)}", "none", pod)
@@ -507,9 +526,9 @@ def pods_that_fit_are_bound(history: History) -> Finding:
 def victims_have_lower_priority(write: Write, history: History) -> Finding:
     """The scheduler deletes a pod only while one of higher priority is pending that may preempt.
     Otherwise a priority protects no pod."""
-    versions = [*history.objects.all("pods"), *(other.old for other in history.recent_writes("pods") if other.old)]
-    is_outranked = any(_may_preempt(pod, write.value) for pod in _pending(versions))
-    return expect(is_outranked, f"a pending pod that may preempt, with a priority above {_priority(write.value)}", "none")
+    versions = [*history.objects.all("pods"), *(other.old for other in history.list_recent_writes("pods") if other.old)]
+    is_outranked = any(_may_preempt(pod, write.value) for pod in _select_pending(versions))
+    return expect(is_outranked, f"a pending pod that may preempt, with a priority above {_get_priority(write.value)}", "none")
 
 
 @on_preemption(reads="nodes", needs=SCRIPT)
@@ -517,24 +536,24 @@ def victims_make_way(write: Write, history: History) -> Finding:
     """A pod is preempted only for a pending pod that fits without the pods of lower priority on that node, but not without those
     alone that were preempted before. Otherwise it ends in vain. The real scheduler also counts pods that it has only assumed."""
     victim = write.value
-    for state in history.recent():
+    for state in history.iter_recent_states():
         node = state.get("nodes", node_of(victim))
-        if node and any(_needs(pod, victim, node, state, history.objects) for pod in _pending(state.all("pods"))):
+        if node and any(_needs_victim(pod, victim, node, state, history.objects) for pod in _select_pending(state.all("pods"))):
             return True
     return Violation(f"a pending pod that needs its capacity on {node_of(victim)}", "none")
 
 
-def _needs(pod: Object, victim: Object, node: Object, state: Objects, now: Objects) -> bool:
+def _needs_victim(pod: Object, victim: Object, node: Object, state: Objects, now: Objects) -> bool:
     """Whether a pod needs a victim's capacity.
 
     That is so if it fits without the node's pods of lower priority, the victim among them, but not yet without those that are
     already deleted.
     """
-    lower = [other for other in Cache(state, state).find_neighbours(pod, node) if _may_preempt(pod, other)]
+    lower = [other for other in SchedulerCache(state, state).find_neighbours(pod, node) if _may_preempt(pod, other)]
     others = [other for other in lower if uid(other) != uid(victim)]
-    deleted = [other for other in others if is_deleted(now.with_uid("pods", uid(other)))]
+    deleted = [other for other in others if is_deleted(now.get_by_uid("pods", uid(other)))]
 
     def fits(*leaving: Object) -> bool:
-        return find_violation(pod, node, state.without("pods", leaving)) is None
+        return find_violation(pod, node, state.exclude("pods", leaving)) is None
 
     return len(others) < len(lower) and fits(*lower) and not fits(*deleted)

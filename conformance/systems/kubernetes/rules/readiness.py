@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     namespace,
     owners,
-    pods_of,
+    resolve_pod_limit,
     selects,
     uid,
 )
@@ -41,7 +41,7 @@ def _covers(budget: Object, pod: Object) -> bool:
     return namespace(pod) == namespace(budget) and selects(at(budget, "spec", "selector"), labels(pod))
 
 
-def covered(objects: Objects, budget: Object) -> list[Object]:
+def find_covered_pods(objects: Objects, budget: Object) -> list[Object]:
     """Return the pods that a disruption budget selects."""
     return [pod for pod in objects.all("pods", namespace(budget)) if _covers(budget, pod)]
 
@@ -49,7 +49,7 @@ def covered(objects: Objects, budget: Object) -> list[Object]:
 def _find_workload(objects: Objects, value: Object) -> Object | None:
     """Return the controller of a pod, or the Deployment of its ReplicaSet if there is one."""
     (reference,) = [owner for owner in owners(value) if owner.get("controller")]
-    workload = objects.owner(value, reference)
+    workload = objects.find_owner(value, reference)
     has_deployment = any(owner.get("controller") and owner["kind"] == "Deployment" for owner in owners(workload))
     if workload and has_deployment and reference["kind"] == "ReplicaSet":
         # Without its Deployment, a ReplicaSet counts by itself (disruption.go, getScaleController).
@@ -66,7 +66,7 @@ def _count_needed(objects: Objects, budget: Object) -> float | None:
     max_unavailable = at(budget, "spec", "maxUnavailable")
     if isinstance(min_available, int):
         return min_available
-    workloads = [_find_workload(objects, pod) for pod in covered(objects, budget) if controller(pod)]
+    workloads = [_find_workload(objects, pod) for pod in find_covered_pods(objects, budget) if controller(pod)]
     sizes = {uid(workload): at(workload, "spec", "replicas") for workload in workloads if workload}
     if not all(isinstance(size, int) for size in sizes.values()):
         return None
@@ -74,8 +74,8 @@ def _count_needed(objects: Objects, budget: Object) -> float | None:
     if None in workloads or not expected or (min_available is None and max_unavailable is None):
         return inf
     if max_unavailable is None:
-        return pods_of(min_available, expected, rounds_up=True)
-    return max(0, int(expected) - pods_of(max_unavailable, expected, rounds_up=True))
+        return resolve_pod_limit(min_available, expected, rounds_up=True)
+    return max(0, int(expected) - resolve_pod_limit(max_unavailable, expected, rounds_up=True))
 
 
 def _is_eviction(write: Write) -> bool:
@@ -85,10 +85,12 @@ def _is_eviction(write: Write) -> bool:
 
 def _check_budget(budget: Object, history: History) -> Finding:
     """Check that enough pods are left, of those that the disruption controller may regard as healthy."""
-    writes = history.recent_writes("pods")
-    pods = covered(history.objects, budget) + [write.old for write in writes if write.old and _covers(budget, write.old)]
+    writes = history.list_recent_writes("pods")
+    pods = find_covered_pods(history.objects, budget) + [
+        write.old for write in writes if write.old and _covers(budget, write.old)
+    ]
     left = len({uid(pod) for pod in pods if is_healthy(pod)} - {uid(write.value) for write in writes if _is_eviction(write)})
-    for state in history.recent("pods", *SCALABLE):
+    for state in history.iter_recent_states("pods", *SCALABLE):
         needed = _count_needed(state, budget)
         if needed is None:
             return None
@@ -105,7 +107,7 @@ def budgets_are_kept(write: Write, history: History) -> Finding:
     if not _is_eviction(write):
         return None
     violation = None
-    for state in history.fresh(BUDGETS):
+    for state in history.iter_fresh_states(BUDGETS):
         budgets = [budget for budget in state.all(BUDGETS, namespace(write.value)) if _covers(budget, write.value)]
         finding = _check_budget(budgets[0], history) if budgets else None
         if not isinstance(finding, Violation):
@@ -123,7 +125,7 @@ def budgets_show_the_allowance(history: History) -> Finding:
     for budget in objects.all(BUDGETS):
         needed = _count_needed(objects, budget)
         allowed = at(budget, "status", "disruptionsAllowed") or 0
-        if needed is not None and allowed != (spare := max(0, sum(map(is_healthy, covered(objects, budget))) - needed)):
+        if needed is not None and allowed != (spare := max(0, sum(map(is_healthy, find_covered_pods(objects, budget))) - needed)):
             return Violation(f"{spare} allowed disruptions", allowed, budget)
     return True if objects.all(BUDGETS) else None
 

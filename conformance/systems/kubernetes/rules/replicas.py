@@ -22,11 +22,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_deleted,
     is_healthy,
     labels,
+    make_template_key,
     name,
     namespace,
-    pods_of,
+    resolve_pod_limit,
     selects,
-    template_of,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -44,34 +44,36 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     on,
 )
 
-SETS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
-DEPLOYER = "deployment-controller"
+REPLICA_CONTROLLERS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
+DEPLOYMENT_CONTROLLER = "deployment-controller"
 SET_PAGE = "concepts/workloads/controllers/replicaset/"
 PAGE = "concepts/workloads/controllers/deployment/"
-on_replicas = partial(on, "pods", by=SETS, reads=SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")
-on_rollout = partial(on, "replicasets", by=DEPLOYER, when=(CREATES, UPDATES), reads="deployments")
+on_replicas = partial(
+    on, "pods", by=REPLICA_CONTROLLERS, reads=REPLICA_CONTROLLERS.values(), source=SET_PAGE + "#how-a-replicaset-works"
+)
+on_rollout = partial(on, "replicasets", by=DEPLOYMENT_CONTROLLER, when=(CREATES, UPDATES), reads="deployments")
 
 
-def size(workload: Object | None) -> int:
+def get_spec_replicas(workload: Object | None) -> int:
     """Return the replicas of a workload. One that is absent has none."""
     return at(workload, "spec", "replicas") or 0
 
 
-def reported(workload: Object | None, count: str = "availableReplicas") -> int:
+def get_status_count(workload: Object | None, count: str = "availableReplicas") -> int:
     """Return a number in the status of a workload."""
     return at(workload, "status", count) or 0
 
 
-def own_deletions(write: Write, history: History) -> dict[str, Object | None]:
+def find_own_deletions(write: Write, history: History) -> dict[str, Object | None]:
     """Return, by UID, the objects of the same kind and owner whose recent deletion was acknowledged to the write's actor."""
-    writes = [other for other in history.recent_writes(write.kind, controller(write.value)) if other is not write]
+    writes = [other for other in history.list_recent_writes(write.kind, controller(write.value)) if other is not write]
     return {uid(own.value): own.new for own in writes if own.actor == write.actor and own.deletes and own.is_acknowledged}
 
 
-def staying_pods(write: Write, history: History) -> list[Object]:
+def find_remaining_pods(write: Write, history: History) -> list[Object]:
     """Return each version of the pods that a controller may take to be active after it has deleted one of them."""
-    deleted = {uid(write.value), *own_deletions(write, history)}
-    cached = history.controlled_versions("pods", controller(write.value))
+    deleted = {uid(write.value), *find_own_deletions(write, history)}
+    cached = history.list_controlled_versions("pods", controller(write.value))
     return [pod for pod in cached if is_active(pod) and uid(pod) not in deleted]
 
 
@@ -81,7 +83,7 @@ def knows_additions(write: Write, history: History) -> bool:
     Expectations are only counters. A pod from another source, or a creation without a response, makes them wrong.
     """
     owner = controller(write.value)
-    additions = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
+    additions = [other for other in history.list_recent_writes("pods", owner) if controller(other.old) != owner]
     return all(other.creates and other.actor == write.actor and other.is_acknowledged for other in additions)
 
 
@@ -89,9 +91,9 @@ def knows_additions(write: Write, history: History) -> bool:
 def replicas_not_exceeded(write: Write, history: History) -> Finding:
     """A ReplicaSet creates a pod only if it has fewer than its replicas. Otherwise surplus pods take capacity and quota."""
     owner = controller(write.value)
-    if not (versions := history.versions(SETS[write.actor], owner)):
+    if not (versions := history.list_cached_versions(REPLICA_CONTROLLERS[write.actor], owner)):
         return None
-    most = max(0 if is_deleted(version) else size(version) for version in versions)
+    most = max(0 if is_deleted(version) else get_spec_replicas(version) for version in versions)
     active = history.count_pods(owner)
     if active > most and not knows_additions(write, history):
         return None
@@ -102,14 +104,14 @@ def replicas_not_exceeded(write: Write, history: History) -> Finding:
 def only_surplus_is_deleted(write: Write, history: History) -> Finding:
     """A ReplicaSet deletes only pods that it controls, and no more than it has too many. Otherwise too few pods serve."""
     if not (owner := controller(write.value)):
-        is_stale = any(controller(state.with_uid("pods", uid(write.value))) for state in history.fresh("pods"))
+        is_stale = any(controller(state.get_by_uid("pods", uid(write.value))) for state in history.iter_fresh_states("pods"))
         return None if is_stale else Violation("a pod that it controls", "an orphan")
-    if not (versions := history.versions(SETS[write.actor], owner)):
+    if not (versions := history.list_cached_versions(REPLICA_CONTROLLERS[write.actor], owner)):
         return None
-    least = min(map(size, versions))
+    least = min(map(get_spec_replicas, versions))
     if history.count_pods(owner) >= least:
         return True
-    staying = len({*map(uid, staying_pods(write, history))})
+    staying = len({*map(uid, find_remaining_pods(write, history))})
     return expect(staying >= least, f"at least {least} active pods", staying, versions[-1])
 
 
@@ -117,7 +119,7 @@ def only_surplus_is_deleted(write: Write, history: History) -> Finding:
 def released_pods_stay(write: Write, history: History) -> Finding:
     """A ReplicaSet deletes no pod that a user has relabelled, although Kubernetes may (k/k#138818). Otherwise a pod that was
     isolated for debugging is lost."""
-    selector = at(history.objects.with_uid("replicasets", controller(write.old)), "spec", "selector")
+    selector = at(history.objects.get_by_uid("replicasets", controller(write.old)), "spec", "selector")
     if controller(write.old) and selector is None:
         return None
     return expect(selects(selector, labels(write.old)), "a pod that it controls and selects", f"the labels {labels(write.old)}")
@@ -127,34 +129,34 @@ def released_pods_stay(write: Write, history: History) -> Finding:
 def only_orphans_are_adopted(write: Write, history: History) -> Finding:
     """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches. Otherwise
     it takes the pods of other workloads, or they are deleted with it."""
-    kind = SETS[write.actor]
+    kind = REPLICA_CONTROLLERS[write.actor]
     owner = controller(write.new)
     if owner in ("", controller(write.old)):
         return None
     if controller(write.old):
         return Violation("an orphan", f"a pod of {controller(write.old)}")
-    if all(is_deleted(state.with_uid(kind, owner)) for state in history.fresh(kind)):
+    if all(is_deleted(state.get_by_uid(kind, owner)) for state in history.iter_fresh_states(kind)):
         return Violation("an owner that is not deleted", f"the deleted {owner}")
-    selectors = [version["spec"]["selector"] for version in history.versions(kind, owner)]
+    selectors = [version["spec"]["selector"] for version in history.list_cached_versions(kind, owner)]
     if kind != "replicasets":
         selectors = [{"matchLabels": selector} for selector in selectors]
-    pods = history.versions("pods", uid(write.value))
+    pods = history.list_cached_versions("pods", uid(write.value))
     matches = any(selects(selector, labels(pod)) for selector in selectors for pod in pods)
     return expect(matches, f"labels that match {selectors[-1]}", labels(write.value))
 
 
-@on(*SETS.values(), by=SETS, when=UPDATES, reads="pods", source=PAGE + "#min-ready-seconds")
+@on(*REPLICA_CONTROLLERS.values(), by=REPLICA_CONTROLLERS, when=UPDATES, reads="pods", source=PAGE + "#min-ready-seconds")
 def available_pods_are_counted(write: Write, history: History) -> Finding:
     """A ReplicaSet reports a pod as available only if that has been ready for minReadySeconds. Otherwise a rollout deletes
     old pods before the new ones serve."""
-    count = reported(write.new)
+    count = get_status_count(write.new)
     owner = uid(write.value)
-    if count <= reported(write.old) or not (versions := history.versions(write.kind, owner)):
+    if count <= get_status_count(write.old) or not (versions := history.list_cached_versions(write.kind, owner)):
         return None
     version = min(versions, key=lambda version: version["spec"].get("minReadySeconds", 0))
     if not version["spec"].get("minReadySeconds") and count <= history.count_pods(owner, only_ready=True):
         return True
-    pods = history.controlled_versions("pods", owner)
+    pods = history.list_controlled_versions("pods", owner)
     most = len({uid(pod) for pod in pods if is_available(pod, version, history.now + history.skew_s)})
     if count > most and _has_predecessor(write, history):
         # After a conflict, updateReplicaSetStatus writes the same status to whichever object has the name.
@@ -164,39 +166,44 @@ def available_pods_are_counted(write: Write, history: History) -> Finding:
 
 def _has_predecessor(write: Write, history: History) -> bool:
     """Whether a cache may still have another object of the same name."""
-    namesakes = (state.get(write.kind, name(write.value), namespace(write.value)) for state in history.recent(write.kind))
+    namesakes = (
+        state.get(write.kind, name(write.value), namespace(write.value)) for state in history.iter_recent_states(write.kind)
+    )
     return any(namesake and uid(namesake) != uid(write.value) for namesake in namesakes)
 
 
-@converged("pods", *SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")
+@converged("pods", *REPLICA_CONTROLLERS.values(), source=SET_PAGE + "#how-a-replicaset-works")
 def replicas_are_reached(history: History) -> Finding:
     """A ReplicaSet has as many active pods as replicas, unless it reports a failure, and its status counts those that are
     ready. Otherwise a lost pod is never replaced."""
 
     def check(replica_set: Object) -> Finding:
-        pods = [*filter(is_active, history.objects.controlled("pods", uid(replica_set)))]
-        if len(pods) != size(replica_set) and not has(replica_set, "ReplicaFailure"):
-            return Violation(f"{size(replica_set)} active pods", len(pods), replica_set)
+        pods = [*filter(is_active, history.objects.list_controlled("pods", uid(replica_set)))]
+        if len(pods) != get_spec_replicas(replica_set) and not has(replica_set, "ReplicaFailure"):
+            return Violation(f"{get_spec_replicas(replica_set)} active pods", len(pods), replica_set)
         ready = sum(map(is_healthy, pods))
-        count = reported(replica_set, "readyReplicas")
+        count = get_status_count(replica_set, "readyReplicas")
         return expect(count == ready, f"{ready} readyReplicas", count, replica_set)
 
     return each_of(
-        check(replica_set) for kind in SETS.values() for replica_set in history.objects.all(kind) if not is_deleted(replica_set)
+        check(replica_set)
+        for kind in REPLICA_CONTROLLERS.values()
+        for replica_set in history.objects.all(kind)
+        if not is_deleted(replica_set)
     )
 
 
 # ---- Deployments
 
 
-def limits(deployment: Object) -> tuple[int, int]:
+def compute_rollout_limits(deployment: Object) -> tuple[int, int]:
     """Return how many pods a Deployment must keep available, and how many it may have."""
-    replicas = size(deployment)
+    replicas = get_spec_replicas(deployment)
     rolling = at(deployment, "spec", "strategy", "rollingUpdate") or {}
     if _recreates(deployment):
         return 0, replicas
-    surge = pods_of(rolling.get("maxSurge", "25%"), replicas, rounds_up=True)
-    unavailable = pods_of(rolling.get("maxUnavailable", "25%"), replicas, rounds_up=False)
+    surge = resolve_pod_limit(rolling.get("maxSurge", "25%"), replicas, rounds_up=True)
+    unavailable = resolve_pod_limit(rolling.get("maxUnavailable", "25%"), replicas, rounds_up=False)
     if not unavailable and not surge:
         unavailable = 1  # Otherwise the rollout could never start.
     return replicas - unavailable, replicas + surge
@@ -206,15 +213,15 @@ def _recreates(deployment: Object) -> bool:
     return bool(at(deployment, "spec", "strategy", "type") == "Recreate")
 
 
-def _noted(replica_set: Object | None, what: str) -> int:
+def _read_annotation(replica_set: Object | None, what: str) -> int:
     """Return the number in a ReplicaSet's annotation `deployment.kubernetes.io/<what>`, or -1."""
     text = at(replica_set, "metadata", "annotations", f"deployment.kubernetes.io/{what}") or ""
     return int(text) if text.isdecimal() else -1
 
 
-def _latest(deployment: Object, replica_sets: list[Object]) -> Object | None:
+def _find_new_replica_set(deployment: Object, replica_sets: list[Object]) -> Object | None:
     """Return the ReplicaSet of a Deployment's template. Of several it is the oldest."""
-    matching = [replica_set for replica_set in replica_sets if template_of(replica_set) == template_of(deployment)]
+    matching = [replica_set for replica_set in replica_sets if make_template_key(replica_set) == make_template_key(deployment)]
     return min(
         matching,
         key=lambda replica_set: (at(replica_set, "metadata", "creationTimestamp") or "", name(replica_set)),
@@ -222,40 +229,52 @@ def _latest(deployment: Object, replica_sets: list[Object]) -> Object | None:
     )
 
 
-def _pods(objects: Objects, replica_sets: list[Object]) -> list[Object]:
-    return [pod for replica_set in replica_sets for pod in objects.controlled("pods", uid(replica_set)) if not has_ended(pod)]
+def _list_unfinished_pods(objects: Objects, replica_sets: list[Object]) -> list[Object]:
+    return [
+        pod for replica_set in replica_sets for pod in objects.list_controlled("pods", uid(replica_set)) if not has_ended(pod)
+    ]
 
 
-def _deployments(write: Write, history: History) -> list[Object]:
+def _find_deployment_versions(write: Write, history: History) -> list[Object]:
     """Return the versions of a Deployment for which a ReplicaSet may have been resized, the latest first."""
-    versions = history.versions("deployments", controller(write.value))[::-1]
-    return [version for version in versions if size(version) == _noted(write.new, "desired-replicas")] or versions
+    versions = history.list_cached_versions("deployments", controller(write.value))[::-1]
+    return [
+        version for version in versions if get_spec_replicas(version) == _read_annotation(write.new, "desired-replicas")
+    ] or versions
 
 
-def _caches(write: Write, history: History) -> list[list[Object]]:
+def _list_possible_caches(write: Write, history: History) -> list[list[Object]]:
     """Return each state of a Deployment's ReplicaSets on which the write of one of them may be based."""
 
     def is_observed(earlier: Write) -> bool:
         # An update has the resourceVersion of the last status, and a revision is one more than the highest in the cache.
-        is_status = earlier.actor in SETS and uid(earlier.value) == uid(write.value)
-        return is_status or _noted(earlier.old, "revision") < _noted(earlier.new, "revision") == _noted(write.new, "revision") - 1
+        is_status = earlier.actor in REPLICA_CONTROLLERS and uid(earlier.value) == uid(write.value)
+        return (
+            is_status
+            or _read_annotation(earlier.old, "revision")
+            < _read_annotation(earlier.new, "revision")
+            == _read_annotation(write.new, "revision") - 1
+        )
 
-    return [*history.recent_controlled("replicasets", controller(write.value), is_observed)]
+    return [*history.iter_recent_controlled("replicasets", controller(write.value), is_observed)]
 
 
 @on_rollout(source=PAGE + "#max-surge")
 def surge_is_kept(write: Write, history: History) -> Finding:
     """A Deployment enlarges its ReplicaSets to at most replicas + maxSurge together. Otherwise a rollout takes more capacity
     and quota than was planned."""
-    total = size(write.new)
-    if total <= size(write.old) or not (versions := _deployments(write, history)):
+    total = get_spec_replicas(write.new)
+    if total <= get_spec_replicas(write.old) or not (versions := _find_deployment_versions(write, history)):
         return None
     # Proportional scaling resizes one ReplicaSet after the other, and may enlarge one before it shrinks the next.
-    if not size(write.old) or all(
-        _noted(write.old, key) == _noted(write.new, key) for key in ("desired-replicas", "max-replicas")
+    if not get_spec_replicas(write.old) or all(
+        _read_annotation(write.old, key) == _read_annotation(write.new, key) for key in ("desired-replicas", "max-replicas")
     ):
-        total += min(sum(size(other) for other in cache if uid(other) != uid(write.value)) for cache in _caches(write, history))
-    most = max(limits(version)[1] for version in versions)
+        total += min(
+            sum(get_spec_replicas(other) for other in cache if uid(other) != uid(write.value))
+            for cache in _list_possible_caches(write, history)
+        )
+    most = max(compute_rollout_limits(version)[1] for version in versions)
     return expect(total <= most, f"at most {most} replicas in all", total, versions[0])
 
 
@@ -263,49 +282,54 @@ def surge_is_kept(write: Write, history: History) -> Finding:
 def old_pods_go_when_spare(write: Write, history: History) -> Finding:
     """Unless it is scaled, a Deployment shrinks only ReplicaSets of old templates, and takes available pods from them only if
     replicas - maxUnavailable others stay. Otherwise a rollout interrupts the service."""
-    if size(write.new) >= size(write.old):
+    if get_spec_replicas(write.new) >= get_spec_replicas(write.old):
         return None
     sizes = {
-        uid(replica_set): size(replica_set) for replica_set in history.objects.controlled("replicasets", controller(write.value))
+        uid(replica_set): get_spec_replicas(replica_set)
+        for replica_set in history.objects.list_controlled("replicasets", controller(write.value))
     }
 
     def check(deployment: Object, cache: list[Object]) -> Finding:
-        replicas = size(deployment)
-        latest = _latest(deployment, cache)
-        active = [*filter(size, cache)]
-        is_scaled = deployment["spec"].get("paused") or {_noted(replica_set, "desired-replicas") for replica_set in active} - {
+        replicas = get_spec_replicas(deployment)
+        latest = _find_new_replica_set(deployment, cache)
+        active = [*filter(get_spec_replicas, cache)]
+        is_scaled = deployment["spec"].get("paused") or {
+            _read_annotation(replica_set, "desired-replicas") for replica_set in active
+        } - {
             replicas,
             -1,
         }
         if is_scaled and len(active) > 1:
             return True
         if is_scaled or (latest and uid(latest) == uid(write.value)):
-            return expect(size(write.new) >= replicas, f"{replicas} replicas", size(write.new), deployment)
+            return expect(
+                get_spec_replicas(write.new) >= replicas, f"{replicas} replicas", get_spec_replicas(write.new), deployment
+            )
         old = [replica_set for replica_set in active if replica_set is not latest]
-        staying = reported(latest) + sum(
-            min(reported(replica_set), sizes.get(uid(replica_set), size(replica_set))) for replica_set in old
+        staying = get_status_count(latest) + sum(
+            min(get_status_count(replica_set), sizes.get(uid(replica_set), get_spec_replicas(replica_set))) for replica_set in old
         )
-        if any(reported(replica_set) < size(replica_set) for replica_set in old):
+        if any(get_status_count(replica_set) < get_spec_replicas(replica_set) for replica_set in old):
             # Busy with unavailable pods, Kubernetes misses that others are about to be deleted (cleanupUnhealthyReplicas).
-            staying += sum(max(0, reported(replica_set) - size(replica_set)) for replica_set in old)
-        least = limits(deployment)[0]
-        is_spare = staying >= least or reported(write.old) <= size(write.new)
+            staying += sum(max(0, get_status_count(replica_set) - get_spec_replicas(replica_set)) for replica_set in old)
+        least = compute_rollout_limits(deployment)[0]
+        is_spare = staying >= least or get_status_count(write.old) <= get_spec_replicas(write.new)
         return expect(is_spare, f"at least {least} available replicas to stay", staying, deployment)
 
-    caches = _caches(write, history)
-    return any_of(check(version, cache) for version in _deployments(write, history) for cache in caches)
+    caches = _list_possible_caches(write, history)
+    return any_of(check(version, cache) for version in _find_deployment_versions(write, history) for cache in caches)
 
 
 @on_replicas(when=DELETES, needs=SCRIPT, source=PAGE + "#max-unavailable")
 def enough_stay_available(write: Write, history: History) -> Finding:
     """A rolling update deletes a ready pod only if replicas - maxUnavailable others are available, as long as no pod fails
     meanwhile. Otherwise a rollout interrupts the service."""
-    owner = controller(history.objects.with_uid("replicasets", controller(write.value)))
-    if not is_healthy(write.old) or not (versions := history.versions("deployments", owner)):
+    owner = controller(history.objects.get_by_uid("replicasets", controller(write.value)))
+    if not is_healthy(write.old) or not (versions := history.list_cached_versions("deployments", owner)):
         return None
-    pods = _pods(history.objects, history.objects.controlled("replicasets", owner))
+    pods = _list_unfinished_pods(history.objects, history.objects.list_controlled("replicasets", owner))
     available = sum(is_available(pod, versions[0], history.now) for pod in pods)
-    least = min(limits(version)[0] for version in versions)
+    least = min(compute_rollout_limits(version)[0] for version in versions)
     return expect(available >= least, f"at least {least} available pods", available, versions[-1])
 
 
@@ -313,14 +337,20 @@ def enough_stay_available(write: Write, history: History) -> Finding:
 def recreated_after_the_end(write: Write, history: History) -> Finding:
     """With the strategy Recreate, a ReplicaSet gets replicas only when all pods of other templates have terminated. Otherwise
     two versions run concurrently."""
-    if size(write.old) or not size(write.new) or not (versions := _deployments(write, history)):
+    if (
+        get_spec_replicas(write.old)
+        or not get_spec_replicas(write.new)
+        or not (versions := _find_deployment_versions(write, history))
+    ):
         return None
     # A paused Deployment is only scaled, which waits for no pod.
     if not all(_recreates(version) and not version["spec"].get("paused") for version in versions):
         return None
-    others = [other for other in history.objects.controlled("replicasets", uid(versions[0])) if uid(other) != uid(write.value)]
-    known = {uid(pod) for pod in _pods(history.oldest, others)}
-    running = [name(pod) for pod in _pods(history.objects, others) if is_deleted(pod) or uid(pod) in known]
+    others = [
+        other for other in history.objects.list_controlled("replicasets", uid(versions[0])) if uid(other) != uid(write.value)
+    ]
+    known = {uid(pod) for pod in _list_unfinished_pods(history.oldest, others)}
+    running = [name(pod) for pod in _list_unfinished_pods(history.objects, others) if is_deleted(pod) or uid(pod) in known]
     return expect(not running, "no pod of another template", ", ".join(running), versions[0]) if others else None
 
 
@@ -328,21 +358,21 @@ def recreated_after_the_end(write: Write, history: History) -> Finding:
 def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
     """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says. Otherwise
     pods are lost, or a rollback is impossible."""
-    if not (versions := history.versions("deployments", controller(write.value))):
+    if not (versions := history.list_cached_versions("deployments", controller(write.value))):
         return None
-    known = {uid(pod) for pod in _pods(history.oldest, [write.value])}
-    pods = sum(is_active(pod) and uid(pod) in known for pod in _pods(history.objects, [write.value]))
-    if replicas := max(pods, min(map(size, history.versions("replicasets", uid(write.value))))):
+    known = {uid(pod) for pod in _list_unfinished_pods(history.oldest, [write.value])}
+    pods = sum(is_active(pod) and uid(pod) in known for pod in _list_unfinished_pods(history.objects, [write.value]))
+    if replicas := max(pods, min(map(get_spec_replicas, history.list_cached_versions("replicasets", uid(write.value))))):
         return Violation("a ReplicaSet without replicas", replicas)
-    deleted = {uid(write.value), *own_deletions(write, history)}
+    deleted = {uid(write.value), *find_own_deletions(write, history)}
 
     def check(deployment: Object, cache: list[Object]) -> Finding:
         kept = [replica_set for replica_set in cache if uid(replica_set) not in deleted and not is_deleted(replica_set)]
-        old = len(kept) - 1 if _latest(deployment, kept) else len(kept)
+        old = len(kept) - 1 if _find_new_replica_set(deployment, kept) else len(kept)
         least = deployment["spec"].get("revisionHistoryLimit", 10)
         return expect(old >= least, f"{least} old ReplicaSets to stay", old, deployment)
 
-    caches = [*history.recent_controlled("replicasets", controller(write.value))]
+    caches = [*history.iter_recent_controlled("replicasets", controller(write.value))]
     return any_of(check(version, cache) for version in reversed(versions) for cache in caches)
 
 
@@ -350,7 +380,11 @@ def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
 def paused_rollouts_rest(write: Write, history: History) -> Finding:
     """A Deployment creates no ReplicaSet for a template that it has had only while it was paused. Otherwise an unfinished
     change is rolled out."""
-    versions = [version for version in _deployments(write, history) if template_of(version) == template_of(write.value)]
+    versions = [
+        version
+        for version in _find_deployment_versions(write, history)
+        if make_template_key(version) == make_template_key(write.value)
+    ]
     return any_of(expect(not version["spec"].get("paused"), "no rollout while paused", "one", version) for version in versions)
 
 
@@ -358,12 +392,12 @@ def paused_rollouts_rest(write: Write, history: History) -> Finding:
 def new_pods_wait_as_specified(write: Write, history: History) -> Finding:
     """The ReplicaSet of a Deployment's template gets its minReadySeconds, by which pods count as available. Otherwise a rollout
     proceeds before new pods have proved themselves."""
-    if size(write.new) <= size(write.old) and not write.creates:
+    if get_spec_replicas(write.new) <= get_spec_replicas(write.old) and not write.creates:
         return None
-    versions = _deployments(write, history)
+    versions = _find_deployment_versions(write, history)
     got = write.value["spec"].get("minReadySeconds", 0)
-    replica_sets = history.objects.controlled("replicasets", controller(write.value))
-    if not write.creates and any(_latest(version, replica_sets) is not write.new for version in versions):
+    replica_sets = history.objects.list_controlled("replicasets", controller(write.value))
+    if not write.creates and any(_find_new_replica_set(version, replica_sets) is not write.new for version in versions):
         return None
     waits = [(version["spec"].get("minReadySeconds", 0), version) for version in versions]
     return any_of(expect(got == wait_s, f"minReadySeconds {wait_s}", got, version) for wait_s, version in waits)
@@ -375,9 +409,9 @@ def rollouts_complete(history: History) -> Finding:
     for a pod. Otherwise a rollout is stuck without a cause."""
 
     def check(deployment: Object) -> Finding:
-        replica_sets = history.objects.controlled("replicasets", uid(deployment))
-        latest = _latest(deployment, replica_sets)
-        pods = _pods(history.objects, replica_sets)
+        replica_sets = history.objects.list_controlled("replicasets", uid(deployment))
+        latest = _find_new_replica_set(deployment, replica_sets)
+        pods = _list_unfinished_pods(history.objects, replica_sets)
         new = [pod for pod in pods if latest and controller(pod) == uid(latest) and is_active(pod)]
         is_waiting = _recreates(deployment) and any(map(is_deleted, pods))
         is_waiting = is_waiting or not all(is_available(pod, deployment, history.now - history.skew_s) for pod in new)
@@ -388,8 +422,8 @@ def rollouts_complete(history: History) -> Finding:
         ):
             return None
         active = sum(map(is_active, pods))
-        if not len(new) == active == size(deployment):
-            return Violation(f"{size(deployment)} pods, all of its template", f"{len(new)} of {active}", deployment)
+        if not len(new) == active == get_spec_replicas(deployment):
+            return Violation(f"{get_spec_replicas(deployment)} pods, all of its template", f"{len(new)} of {active}", deployment)
         return check_status(deployment)
 
     return each_of(check(deployment) for deployment in history.objects.all("deployments") if not is_deleted(deployment))
@@ -397,6 +431,6 @@ def rollouts_complete(history: History) -> Finding:
 
 def check_status(workload: Object) -> Finding:
     """Expect that a workload reports all its replicas as available, for its latest specification."""
-    expected = f"{size(workload)} availableReplicas at generation {at(workload, 'metadata', 'generation') or 0}"
-    got = f"{reported(workload)} availableReplicas at generation {reported(workload, 'observedGeneration')}"
+    expected = f"{get_spec_replicas(workload)} availableReplicas at generation {at(workload, 'metadata', 'generation') or 0}"
+    got = f"{get_status_count(workload)} availableReplicas at generation {get_status_count(workload, 'observedGeneration')}"
     return expect(got == expected, expected, got, workload)

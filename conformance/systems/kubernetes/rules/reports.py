@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     items,
     name,
     node_of,
-    seconds,
+    parse_epoch_seconds,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -33,24 +33,24 @@ if TYPE_CHECKING:
     from kubeproof.impl.node.containers import Container
 
 
-def _statuses(pod: Object | None) -> dict[str, Object]:
+def _index_statuses(pod: Object | None) -> dict[str, Object]:
     statuses = items(pod, "status", "initContainerStatuses") + items(pod, "status", "containerStatuses")
     return {status["name"]: status for status in statuses}
 
 
-def _specs(pod: Object) -> dict[str, Object]:
+def _index_specs(pod: Object) -> dict[str, Object]:
     return {spec["name"]: spec for spec in items(pod, "spec", "initContainers") + pod["spec"]["containers"]}
 
 
-def _end(status: Object) -> Object | None:
+def _get_termination(status: Object) -> Object | None:
     """Return how the latest run of a container has ended, or None if it has not."""
     end: Object | None = at(status, "lastState" if "waiting" in status["state"] else "state", "terminated")
     return end
 
 
-def _is_true(status: Object, container: Container, now: float) -> bool:
+def _matches_container(status: Object, container: Container, now: float) -> bool:
     run = container.run
-    end = _end(status)
+    end = _get_termination(status)
     if run is None or run.ends > now:
         return ("running" in status["state"]) == bool(run) and status["restartCount"] == container.restarts and not end
     return end is not None and (end["exitCode"], status["restartCount"]) == (run.exit_code, container.restarts)
@@ -58,9 +58,11 @@ def _is_true(status: Object, container: Container, now: float) -> bool:
 
 def _is_reported_truly(pod: Object, history: History) -> bool:
     containers = {container.name: container for container in history.machines[node_of(pod)].pods[uid(pod)].containers}
-    statuses = _statuses(pod)
+    statuses = _index_statuses(pod)
     main = [spec["name"] for spec in pod["spec"]["containers"]]
-    if statuses.keys() != containers.keys() or not all(_is_true(statuses[key], containers[key], history.now) for key in statuses):
+    if statuses.keys() != containers.keys() or not all(
+        _matches_container(statuses[key], containers[key], history.now) for key in statuses
+    ):
         return False
     inits = [spec["name"] for spec in items(pod, "spec", "initContainers") if not is_sidecar(spec)]
     if has(pod, "Initialized") and not all(at(statuses[key], "state", "terminated", "exitCode") == 0 for key in inits):
@@ -90,15 +92,15 @@ def pods_are_reported_truly(write: Write | None, history: History) -> Finding:
 def ends_are_final(write: Write, _history: History) -> Finding:
     """A container that has ended keeps its exit code and its times until it is restarted.
     Otherwise a failure policy reads the wrong code. A real kubelet replaces them if its runtime loses the container."""
-    statuses = _statuses(write.value)
-    ended = [(old, statuses[key]) for key, old in _statuses(write.old).items() if _end(old)]
+    statuses = _index_statuses(write.value)
+    ended = [(old, statuses[key]) for key, old in _index_statuses(write.old).items() if _get_termination(old)]
     for old, new in ended:
-        if new["restartCount"] <= old["restartCount"] and _end(new) != _end(old):
-            return Violation(f"the end {_end(old)} of {old['name']}", _end(new))
+        if new["restartCount"] <= old["restartCount"] and _get_termination(new) != _get_termination(old):
+            return Violation(f"the end {_get_termination(old)} of {old['name']}", _get_termination(new))
     return True if ended else None
 
 
-def _patience_s(spec: Object) -> float:
+def _compute_probe_tolerance_s(spec: Object) -> float:
     """Return how long the probes of a container that hangs fail before it may be killed."""
     probe = spec.get("startupProbe") or spec.get("livenessProbe")
     return probe.get("initialDelaySeconds", 0) + (probe["failureThreshold"] - 1) * probe["periodSeconds"] if probe else inf
@@ -112,17 +114,17 @@ def containers_end_for_a_reason(write: Write, history: History) -> Finding:
     finding: Finding = None
     if is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
         return None
-    before = _statuses(write.old)
-    statuses = _statuses(pod)
-    for key, spec in _specs(pod).items():
+    before = _index_statuses(write.old)
+    statuses = _index_statuses(pod)
+    for key, spec in _index_specs(pod).items():
         old = before.get(key)
         status = statuses[key]
-        end = _end(status) or at(status, "lastState", "terminated")
+        end = _get_termination(status) or at(status, "lastState", "terminated")
         if end and old and "running" in old["state"] and end["startedAt"] == old["state"]["running"]["startedAt"]:
             behaviour = history.machines[node_of(pod)].behaviours(pod, spec)
-            lasted_s = history.now - seconds(end["startedAt"])
+            lasted_s = history.now - parse_epoch_seconds(end["startedAt"])
             is_done = lasted_s >= behaviour.ends_s and end["exitCode"] == behaviour.exit_code
-            is_killed = old["image"] != spec["image"] or (not behaviour.is_alive and lasted_s > _patience_s(spec))
+            is_killed = old["image"] != spec["image"] or (not behaviour.is_alive and lasted_s > _compute_probe_tolerance_s(spec))
             if not (is_done or is_killed or (is_sidecar(spec) and has_ended(pod))):
                 return Violation(f"that {key} still runs", f"the exit code {end['exitCode']} after {lasted_s:g} s")
             finding = True
@@ -133,9 +135,9 @@ def containers_end_for_a_reason(write: Write, history: History) -> Finding:
 def probes_come_first(write: Write, history: History) -> Finding:
     """A container counts as started and as ready only when its probes can have succeeded often enough since its last start.
     Otherwise it gets traffic too early."""
-    specs = _specs(write.value)
+    specs = _index_specs(write.value)
     finding: Finding = None
-    for key, status in _statuses(write.value).items():
+    for key, status in _index_statuses(write.value).items():
         if since := at(status, "state", "running", "startedAt"):
             behaviour = history.machines[node_of(write.value)].behaviours(write.value, specs[key] | {"image": status["image"]})
             startup, readiness = (specs[key].get(probe) for probe in ("startupProbe", "readinessProbe"))
@@ -148,7 +150,7 @@ def probes_come_first(write: Write, history: History) -> Finding:
                 if behaviour.is_ready
                 else inf
             )
-            age_s = history.now - seconds(since)
+            age_s = history.now - parse_epoch_seconds(since)
             for field, least_s in ("started", start_s), ("ready", ready_s):
                 if status[field]:
                     finding = expect(age_s >= least_s, f"{key} {field} after {least_s:g} s", f"{age_s:g} s")
@@ -173,16 +175,16 @@ def heartbeats_are_true(write: Write | None, history: History) -> Finding:
     if write is None:
         for key in history.machines:
             lease = history.objects.get("leases", key, "kube-node-lease")
-            if not lease or history.now - _renewal(lease) > lease["spec"]["leaseDurationSeconds"] / 4:
+            if not lease or history.now - _get_renew_time(lease) > lease["spec"]["leaseDurationSeconds"] / 4:
                 return Violation(f"a recent renewal of the Lease of {key}", at(lease, "spec", "renewTime"))
         findings = (_check_node(node, history) for node in history.objects.all("nodes"))
         return next((finding for finding in findings if not finding), True)
     if history.machines[node_of(write.value) or name(write.value)].is_cut_off:
         return Violation("no write of a kubelet that is cut off", "one")
     if write.kind == "leases":
-        return expect(abs(_renewal(write.value) - history.now) < 1, "the present time", write.value["spec"]["renewTime"])
+        return expect(abs(_get_renew_time(write.value) - history.now) < 1, "the present time", write.value["spec"]["renewTime"])
     return True if write.kind == "pods" else _check_node(write.value, history)
 
 
-def _renewal(lease: Object) -> float:
-    return seconds(lease["spec"]["renewTime"])
+def _get_renew_time(lease: Object) -> float:
+    return parse_epoch_seconds(lease["spec"]["renewTime"])

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition, controller, is_deleted
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import key_of
+from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Finding, Violation, on
 
@@ -67,7 +67,9 @@ def _repairs_unwatched(write: Write, history: History) -> bool:
         latest = _find_latest(history, write.kind)
     elif write.kind == "persistentvolumeclaims":
         of_claims = [earlier for earlier in history.writes if earlier.kind == write.kind]
-        latest = next((earlier for earlier in reversed(of_claims) if key_of(earlier.value) == key_of(write.value)), None)
+        latest = next(
+            (earlier for earlier in reversed(of_claims) if make_object_key(earlier.value) == make_object_key(write.value)), None
+        )
     else:
         return False
     return latest is not None and latest.actor != "statefulset-controller"
@@ -79,7 +81,7 @@ def _releases_garbage(write: Write, history: History) -> bool:
     After a restart, such a pod keeps its finalizer until it is deleted, too (job/job_controller.go, addPod).
     """
     owner = controller(write.old)
-    return write.kind == "pods" and bool(owner) and not is_deleted(write.old) and not history.objects.with_uid("jobs", owner)
+    return write.kind == "pods" and bool(owner) and not is_deleted(write.old) and not history.objects.get_by_uid("jobs", owner)
 
 
 RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
@@ -103,6 +105,6 @@ def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Find
         elif actor in RELEASED_GAPS and RELEASED_GAPS[actor](change, history):
             continue
         else:
-            sentence = sentences.sentence(actor, [sentences.of_change(change.old, change.new)])
+            sentence = sentences.compose_sentence(actor, [sentences.describe_object_change(change.old, change.new)])
         return Violation("no change", f"one {after_s:g} s later: {sentence}" if after_s else f"one: {sentence}")
     return True

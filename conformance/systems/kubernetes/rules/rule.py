@@ -128,7 +128,7 @@ def on(
         sentence, otherwise, reason = " ".join((holds.__doc__ or "").split()).partition(" Otherwise")
         url = source if "://" in source else DOCS + source
         return Rule(
-            holds, holds.__name__, sentence, (otherwise + reason).strip(), url, kinds, *map(_set, (by, when, reads, needs))
+            holds, holds.__name__, sentence, (otherwise + reason).strip(), url, kinds, *map(_to_tuple, (by, when, reads, needs))
         )
 
     return declare
@@ -144,6 +144,6 @@ def converged(*reads: str, needs: Collection[str] = (), source: str) -> Callable
     return declare
 
 
-def _set(names: Collection[str]) -> tuple[str, ...]:
+def _to_tuple(names: Collection[str]) -> tuple[str, ...]:
     """Return names as a tuple. A single name may be given as a string."""
     return (names,) if isinstance(names, str) else tuple(names)

@@ -12,17 +12,17 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     ZONE,
     Object,
-    amount,
     at,
-    claims,
     controller,
     finalizers,
     is_deleted,
     items,
     labels,
+    list_claim_names,
     name,
     namespace,
     node_of,
+    parse_amount,
     selects,
     uid,
 )
@@ -42,25 +42,25 @@ on_binding = partial(on, when=UPDATES, source=f"{PAGE}#binding")
 on_disk = partial(on, VOLUMES, needs=SCRIPT, source="concepts/storage/dynamic-provisioning/")
 
 
-def _annotation(value: Object | None, key: str) -> str:
+def _get_annotation(value: Object | None, key: str) -> str:
     return at(value, "metadata", "annotations", key) or ""
 
 
-def claimant(volume: Object | None) -> str:
+def get_claim_uid(volume: Object | None) -> str:
     """Return the UID of the claim that a volume names, or ""."""
     return at(volume, "spec", "claimRef", "uid") or ""
 
 
-def bound_volume(claim: Object | None) -> str:
+def get_bound_volume(claim: Object | None) -> str:
     """Return the name of the volume to which a claim is bound, or ""."""
-    return (at(claim, "spec", "volumeName") or "") if _annotation(claim, "pv.kubernetes.io/bind-completed") else ""
+    return (at(claim, "spec", "volumeName") or "") if _get_annotation(claim, "pv.kubernetes.io/bind-completed") else ""
 
 
-def _class_of(value: Object) -> str:
-    return _annotation(value, "volume.beta.kubernetes.io/storage-class") or value["spec"].get("storageClassName") or ""
+def _get_storage_class(value: Object) -> str:
+    return _get_annotation(value, "volume.beta.kubernetes.io/storage-class") or value["spec"].get("storageClassName") or ""
 
 
-def _capacity(value: Object | None, part: str = "spec") -> str | None:
+def _get_capacity(value: Object | None, part: str = "spec") -> str | None:
     return at(value, part, "capacity", "storage") or None
 
 
@@ -73,23 +73,23 @@ def satisfies(volume: Object, claim: Object) -> bool:
         return False
     is_named = wanted.get("volumeName") == name(volume)
     return (
-        amount(_capacity(volume)) >= amount(at(wanted, "resources", "requests", "storage"))
+        parse_amount(_get_capacity(volume)) >= parse_amount(at(wanted, "resources", "requests", "storage"))
         and {*items(wanted, "accessModes")} <= {*items(offered, "accessModes")}
         and offered.get("volumeMode", "Filesystem") == wanted.get("volumeMode", "Filesystem")
         and offered.get("volumeAttributesClassName", "") == wanted.get("volumeAttributesClassName", "")
-        and (bool(reservation) or _class_of(volume) == _class_of(claim))
+        and (bool(reservation) or _get_storage_class(volume) == _get_storage_class(claim))
         and (bool(reservation) or is_named or selects(wanted.get("selector", {}), labels(volume)))
     )
 
 
-def _may_get(claim: Object, volume: Object) -> bool:
+def _may_bind(claim: Object, volume: Object) -> bool:
     """Whether the binder may give a volume to a claim.
 
     It checks nothing if the two name each other, or if the claim was restored as bound (pv_controller.go).
     """
     if at(claim, "spec", "volumeName") == name(volume):
         reserved_for = at(volume, "spec", "claimRef", "name")
-        if reserved_for == name(claim) or (bound_volume(claim) and not reserved_for):
+        if reserved_for == name(claim) or (get_bound_volume(claim) and not reserved_for):
             return True
     return not is_deleted(volume) and satisfies(volume, claim)
 
@@ -98,29 +98,33 @@ def _may_get(claim: Object, volume: Object) -> bool:
 def volumes_keep_their_claim(write: Write, history: History) -> Finding:
     """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another, or to
     be recycled. Otherwise a pod gets the data of another."""
-    old = claimant(write.old)
-    new = claimant(write.new)
+    old = get_claim_uid(write.old)
+    new = get_claim_uid(write.new)
     if write.old is None or old == new:
         return None
     if not old:
-        is_suited = any(_may_get(claim, write.old) for claim in history.versions(CLAIMS, new))
+        is_suited = any(_may_bind(claim, write.old) for claim in history.list_cached_versions(CLAIMS, new))
         return expect(is_suited, "a claim that it satisfies", at(write.new, "spec", "claimRef", "name"))
-    has_another = any(at(claim, "spec", "volumeName") not in (None, name(write.old)) for claim in history.versions(CLAIMS, old))
-    is_recycled = _policy(write.old) == "Recycle" and not history.objects.with_uid(CLAIMS, old)
+    has_another = any(
+        at(claim, "spec", "volumeName") not in (None, name(write.old)) for claim in history.list_cached_versions(CLAIMS, old)
+    )
+    is_recycled = _get_reclaim_policy(write.old) == "Recycle" and not history.objects.get_by_uid(CLAIMS, old)
     return expect(not new and (has_another or is_recycled), f"the claim with the UID {old}", new or "none")
 
 
 @on_binding(CLAIMS, by=BINDER, reads=VOLUMES)
 def claims_get_their_own_volume(write: Write, history: History) -> Finding:
     """A claim is bound only to a volume that names it. Otherwise two claims share one volume."""
-    volume = bound_volume(write.new)
-    if not volume or bound_volume(write.old):
+    volume = get_bound_volume(write.new)
+    if not volume or get_bound_volume(write.old):
         return None
-    is_named = any(claimant(state.get(VOLUMES, volume, "")) == uid(write.value) for state in history.recent(VOLUMES))
+    is_named = any(
+        get_claim_uid(state.get(VOLUMES, volume, "")) == uid(write.value) for state in history.iter_recent_states(VOLUMES)
+    )
     return expect(is_named, "a volume that names it", volume)
 
 
-def _policy(volume: Object | None) -> str:
+def _get_reclaim_policy(volume: Object | None) -> str:
     return at(volume, "spec", "persistentVolumeReclaimPolicy") or "Retain"
 
 
@@ -131,12 +135,14 @@ def data_is_retained(write: Write, history: History) -> Finding:
     volume = write.value
     if not (write.deletes or write.new is None or at(volume, "status", "phase") == "Released"):
         return None
-    if write.deletes and all(_policy(state.get(VOLUMES, name(volume), "")) != "Delete" for state in history.fresh(VOLUMES)):
-        return Violation("the reclaim policy Delete", _policy(volume))
-    claim = history.objects.with_uid(CLAIMS, claimant(volume)) if claimant(volume) else None
+    if write.deletes and all(
+        _get_reclaim_policy(state.get(VOLUMES, name(volume), "")) != "Delete" for state in history.iter_fresh_states(VOLUMES)
+    ):
+        return Violation("the reclaim policy Delete", _get_reclaim_policy(volume))
+    claim = history.objects.get_by_uid(CLAIMS, get_claim_uid(volume)) if get_claim_uid(volume) else None
     if claim is None:
         return True
-    is_used = at(claim, "spec", "volumeName") in (None, name(volume)) if write.new else bound_volume(claim) == name(volume)
+    is_used = at(claim, "spec", "volumeName") in (None, name(volume)) if write.new else get_bound_volume(claim) == name(volume)
     return expect(not is_used, "no claim", f"{namespace(claim)}/{name(claim)}")
 
 
@@ -145,7 +151,7 @@ def _uses(pod: Object, claim: Object) -> bool:
 
     An ephemeral volume counts only for its own pod, until that has shut down (pvc_protection_controller.go).
     """
-    if not node_of(pod) or name(claim) not in claims(pod):
+    if not node_of(pod) or name(claim) not in list_claim_names(pod):
         return False
     is_named = any(at(volume, "persistentVolumeClaim", "claimName") == name(claim) for volume in pod["spec"]["volumes"])
     return is_named or (controller(claim) == uid(pod) and pod["metadata"].get("deletionGracePeriodSeconds") != 0)
@@ -158,7 +164,7 @@ def claims_in_use_stay(write: Write, history: History) -> Finding:
     users = []
     if "kubernetes.io/pvc-protection" not in {*finalizers(write.old)} - {*finalizers(write.new)}:
         return None
-    for state in history.fresh("pods"):
+    for state in history.iter_fresh_states("pods"):
         if not (users := [name(pod) for pod in state.all("pods", namespace(claim)) if _uses(pod, claim)]):
             return True
     return Violation("no pod that uses it", ", ".join(users))
@@ -172,12 +178,12 @@ def bindings_are_mutual(history: History) -> Finding:
     for claim in objects.all(CLAIMS):
         if at(claim, "status", "phase") != "Bound":
             continue
-        volume = objects.get(VOLUMES, bound_volume(claim))
-        if claimant(volume) != uid(claim):
-            return Violation("a volume that names it", bound_volume(claim), claim)
-        waits = at(objects.get("storageclasses", _class_of(claim)), "volumeBindingMode") == "WaitForFirstConsumer"
-        if waits and all(_annotation(value, "pv.kubernetes.io/bound-by-controller") for value in (claim, volume)):
-            return Violation("no volume before it has a pod", bound_volume(claim), claim)
+        volume = objects.get(VOLUMES, get_bound_volume(claim))
+        if get_claim_uid(volume) != uid(claim):
+            return Violation("a volume that names it", get_bound_volume(claim), claim)
+        waits = at(objects.get("storageclasses", _get_storage_class(claim)), "volumeBindingMode") == "WaitForFirstConsumer"
+        if waits and all(_get_annotation(value, "pv.kubernetes.io/bound-by-controller") for value in (claim, volume)):
+            return Violation("no volume before it has a pod", get_bound_volume(claim), claim)
     return True
 
 
@@ -187,20 +193,20 @@ def disks_suit_their_claim(write: Write, history: History) -> Finding:
     class allows. If the class waits for a pod, it is the zone of the selected node. Otherwise the disk is of no use."""
     volume = write.value
     objects = history.objects
-    claim = history.versions(CLAIMS, claimant(volume))[-1]
-    storage_class = objects.get("storageclasses", _class_of(claim)) or {}
+    claim = history.list_cached_versions(CLAIMS, get_claim_uid(volume))[-1]
+    storage_class = objects.get("storageclasses", _get_storage_class(claim)) or {}
     (zone,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]["values"]
     allowed = [term["matchLabelExpressions"][0]["values"] for term in items(storage_class, "allowedTopologies")]
-    selected = objects.get("nodes", _annotation(claim, "volume.kubernetes.io/selected-node"))
+    selected = objects.get("nodes", _get_annotation(claim, "volume.kubernetes.io/selected-node"))
     is_in_node_zone = labels(selected).get(ZONE) == zone or storage_class["volumeBindingMode"] == "Immediate"
     if not is_in_node_zone or not all(zone in zones for zones in allowed):
         return Violation("a zone that the class and the selected node allow", zone)
     is_own = (
         storage_class["provisioner"] == DRIVER
-        and storage_class["reclaimPolicy"] == _policy(volume)
-        and _class_of(volume) == name(storage_class)
+        and storage_class["reclaimPolicy"] == _get_reclaim_policy(volume)
+        and _get_storage_class(volume) == name(storage_class)
     )
-    is_only = sum(claimant(other) == uid(claim) for other in objects.all(VOLUMES)) == 1
+    is_only = sum(get_claim_uid(other) == uid(claim) for other in objects.all(VOLUMES)) == 1
     is_suited = is_own and is_only and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and satisfies(volume, claim)
     return expect(is_suited, "one disk as its spec and its class demand", volume["spec"], claim)
 
@@ -216,9 +222,9 @@ def disks_are_changed_safely(write: Write, history: History) -> Finding:
     for attachment in history.objects.all(ATTACHMENTS):
         if write.deletes and at(attachment, "spec", "source", "persistentVolumeName") == name(write.value):
             return Violation("no attachment", name(attachment))
-    old = _capacity(write.old)
-    new = _capacity(write.value)
-    return expect(amount(new) >= amount(old), f"at least {old}", new)
+    old = _get_capacity(write.old)
+    new = _get_capacity(write.value)
+    return expect(parse_amount(new) >= parse_amount(old), f"at least {old}", new)
 
 
 @on(
@@ -229,12 +235,12 @@ def disks_are_changed_safely(write: Write, history: History) -> Finding:
 )
 def claims_have_their_capacity(write: Write, history: History) -> Finding:
     """A claim's status gets no more capacity than its volume has. Otherwise its pod counts on space that does not exist."""
-    reported = _capacity(write.new, "status")
-    if reported in (None, _capacity(write.old, "status")) or not bound_volume(write.new):
+    reported = _get_capacity(write.new, "status")
+    if reported in (None, _get_capacity(write.old, "status")) or not get_bound_volume(write.new):
         return None
-    sizes = (_capacity(state.get(VOLUMES, bound_volume(write.new), "")) for state in history.recent(VOLUMES))
-    largest = max(sizes, key=amount)
-    return expect(amount(reported) <= amount(largest), f"a capacity of at most {largest}", reported)
+    sizes = (_get_capacity(state.get(VOLUMES, get_bound_volume(write.new), "")) for state in history.iter_recent_states(VOLUMES))
+    largest = max(sizes, key=parse_amount)
+    return expect(parse_amount(reported) <= parse_amount(largest), f"a capacity of at most {largest}", reported)
 
 
 @converged(CLAIMS, "storageclasses", needs=SCRIPT, source="concepts/storage/dynamic-provisioning/")
@@ -242,8 +248,8 @@ def claims_are_provisioned(history: History) -> Finding:
     """A claim for one node gets a disk, if it is of a class of the reference's driver that does not wait for a pod.
     Otherwise its pod never starts."""
     for claim in history.objects.all(CLAIMS):
-        storage_class = history.objects.get("storageclasses", _class_of(claim)) or {}
+        storage_class = history.objects.get("storageclasses", _get_storage_class(claim)) or {}
         is_due = (storage_class.get("provisioner"), storage_class.get("volumeBindingMode")) == (DRIVER, "Immediate")
-        if is_due and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and not bound_volume(claim):
+        if is_due and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and not get_bound_volume(claim):
             return Violation("a volume", "none", claim)
     return True

@@ -19,7 +19,7 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
 DEPLOYMENT_CONTROLLER = "deployment-controller"
 
 
-class Cached(NamedTuple):
+class CacheSnapshot(NamedTuple):
     """The state of kube-controller-manager after that many `writes`. Its controllers share their informers."""
 
     writes: int
@@ -35,7 +35,7 @@ def is_current(cached: Iterable[Object], latest: Mapping[str, Write]) -> bool:
     return stored == {uid(value): value["metadata"]["resourceVersion"] for value in cached}
 
 
-def read_cached(process: Running | None, history: History) -> Cached | None:
+def read_cached(process: Running | None, history: History) -> CacheSnapshot | None:
     """Return the state of a process between its turns, or None if it has no Deployment controller."""
     if not isinstance(process, ControllerManager) or not process.workers.sees_all(DEPLOYMENTS):
         return None
@@ -43,5 +43,5 @@ def read_cached(process: Running | None, history: History) -> Cached | None:
         if controller.name == DEPLOYMENT_CONTROLLER:
             failed = dict(queue.failures)
             is_queued = bool(queue.due) or any(wait_s <= 0 or key in failed for key, wait_s in queue.waiting)
-            return Cached(history.count, process.view.all(DEPLOYMENTS), process.view.all(REPLICA_SETS), is_queued)
+            return CacheSnapshot(history.count, process.view.all(DEPLOYMENTS), process.view.all(REPLICA_SETS), is_queued)
     return None

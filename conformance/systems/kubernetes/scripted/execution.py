@@ -17,16 +17,16 @@ from copy import copy
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.host.driver import Processes, Unrest, by_priority
+from kubeproof.conformance.systems.kubernetes.host.driver import Processes, Unrest, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
 from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, CONVERGED, FORBIDDEN, RESPONSE, RESYNC, WRITE, Outcome
-from kubeproof.conformance.systems.kubernetes.scripted.caches import Cached, read_cached
-from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
+from kubeproof.conformance.systems.kubernetes.scripted.caches import CacheSnapshot, read_cached
+from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, build_starters
 from kubeproof.conformance.systems.kubernetes.scripted.resyncs import Resync
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
@@ -93,7 +93,7 @@ class Step(NamedTuple):
     """The process that has the fault."""
     violation: str = ""
     """What a violated rule has expected, and what it got."""
-    cached: Cached | None = None
+    cached: CacheSnapshot | None = None
     """During a turn of kube-controller-manager, this is from its start: a key that is being processed is still queued."""
 
     @property
@@ -101,7 +101,7 @@ class Step(NamedTuple):
         """Who has done what to which object."""
         what = self.what
         if isinstance(what, Write):
-            what = sentences.sentence(what.actor, [sentences.of_change(what.old, what.new)])
+            what = sentences.compose_sentence(what.actor, [sentences.describe_object_change(what.old, what.new)])
         return f"{what} ({self.violation})" if self.violation else what
 
 
@@ -149,10 +149,12 @@ class Execution(Processes):
         self._rivals: list[Send | None] = []
         """What comes before each further access of the request that is being interrupted."""
         self._cloud = _Cloud(self._call_cloud)
-        self.history = self._history(setup)
-        self._api: Api = Api(self.history, script, setup._api if setup else None, self._before_access, self._written)
-        super().__init__(self._api.handle, lambda: self.history.now, order=by_priority, rounds_max=PASSES_MAX)
-        self._starts = starts(script, self.history)
+        self.history = self._make_history(setup)
+        self._api: Api = Api(
+            self.history, script, setup._api if setup else None, self._interleave_before_access, self._note_write
+        )
+        super().__init__(self._api.handle, lambda: self.history.now, order=choose_by_priority, rounds_max=PASSES_MAX)
+        self._starts = build_starters(script, self.history)
         self._connections: dict[str, list[Connection]] = {}
         self._faulty: dict[Connection, tuple[int, str]] = {}
         """For each faulty watch, the number of remaining actions at which it recovers, and its name."""
@@ -161,14 +163,14 @@ class Execution(Processes):
         self._delay = Delay(())
         self._failing = Fail()
         self._is_reading = self._is_converging = False
-        self._cached_at_turn: Cached | None = None
+        self._cached_at_turn: CacheSnapshot | None = None
         try:
             with suppress(_Violated):
                 self._run()
         except Unrest:
             self.steps.append(Step("livelock", "the processes still work", self.history.objects, violated=frozenset([QUIESCENT])))
 
-    def _history(self, setup: Execution | None) -> History:
+    def _make_history(self, setup: Execution | None) -> History:
         cloud = self._cloud
         if setup is None:
             return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
@@ -202,11 +204,11 @@ class Execution(Processes):
                 self._act(action.request)
                 self._rivals = []
             case Wait():
-                self._note("wait", f"{action.seconds:g} s begin to pass")
-                self._pass(action.seconds)
+                self._record_step("wait", f"{action.seconds:g} s begin to pass")
+                self._pass_time(action.seconds)
             case Change():
                 action.apply(self.history)
-                self._note("change", action.sentence)
+                self._record_step("change", action.sentence)
             case Decide():
                 self._decide(action)
             case Delay():
@@ -219,8 +221,8 @@ class Execution(Processes):
                 self._failing = Fail()
                 self._is_converging = True
                 self._recover([*self._faulty])
-                self._pass(action.seconds)
-                self._note(CONVERGED, "the cluster has converged", CONVERGED)
+                self._pass_time(action.seconds)
+                self._record_step(CONVERGED, "the cluster has converged", CONVERGED)
                 self._is_converging = False
 
     def _decide(self, action: Decide) -> None:
@@ -236,17 +238,19 @@ class Execution(Processes):
         self.history.read = read  # it may have come in the midst of another request
         self.history.responses += (response.body,)
         if response.code >= 400 or is_forbidden or any(RESPONSE in rule.kinds for rule in self._checker.rules):
-            said = sentences.of_request(request, response)
-            sentence = sentences.sentence("user", [said]) if said else f"user reads {request.url} with status {response.code}"
+            said = sentences.describe_write_request(request, response)
+            sentence = (
+                sentences.compose_sentence("user", [said]) if said else f"user reads {request.url} with status {response.code}"
+            )
             assert not self._is_setup, response.body["message"]
             outcome = Outcome(request, response.code, self._api.revision > revision, response.body)
             name = "rejection" if response.code >= 400 else "acceptance"
-            self._note(name, sentence, FORBIDDEN if is_forbidden else RESPONSE, outcome)
+            self._record_step(name, sentence, FORBIDDEN if is_forbidden else RESPONSE, outcome)
 
     def _recover(self, connections: Sequence[Connection]) -> None:
         for connection in connections:
             _, name = self._faulty.pop(connection)
-            self._note("recovery", f"{name} {'delivers its events' if connection.fault == DELAY else 'ends'}")
+            self._record_step("recovery", f"{name} {'delivers its events' if connection.fault == DELAY else 'ends'}")
             connection.recover()
         if connections:
             self._work()
@@ -256,7 +260,7 @@ class Execution(Processes):
     def _catch_up(self) -> None:
         if self.history.observed < self.history.count:
             self.history.observed = self.history.count
-            self._note(CAUGHT_UP, "all informers have observed all writes")
+            self._record_step(CAUGHT_UP, "all informers have observed all writes")
 
     # ---- processes
 
@@ -269,7 +273,7 @@ class Execution(Processes):
         if isinstance(process, ControllerManager):
             self.history.views[name] = process.view
 
-    def _pass(self, seconds: float) -> None:
+    def _pass_time(self, seconds: float) -> None:
         end = self.history.now + seconds
         while self.history.now < end:
             self.history.now = max(self.history.now, min(end, self.next_time()))
@@ -312,7 +316,7 @@ class Execution(Processes):
             return NO_EVENTS
         if "watch" in request.query:
             return self._watch(process, request)
-        subject = _subject(request)
+        subject = _parse_resource(request)
         writes = self.history.count
         if not self._is_reading:
             # Rules accept the states since a process's first GET in this turn, or else only the one before this request.
@@ -320,13 +324,13 @@ class Execution(Processes):
             self._is_reading = request.method == "GET"
         failure = f"{request.method} {request.path} of {process} fails with status 500"
         if Fail(request.method, subject) == self._failing:
-            self._note(ERROR, failure, cause=request, process=process)
+            self._record_step(ERROR, failure, cause=request, process=process)
             return FAILED
-        if self._choose(process, subject, {ERROR: failure}, request):
+        if self._pass_fault_point(process, subject, {ERROR: failure}, request):
             return FAILED
         response = self._api.handle(request)
         if self.history.count > writes:
-            self._may_crash(process, subject)
+            self._offer_crash(process, subject)
         return response
 
     def _watch(self, process: str, request: Request) -> Response:
@@ -338,12 +342,12 @@ class Execution(Processes):
             faults = {DELAY: f"{name} is delayed", EXPIRE: f"{name} falls behind", DISCONNECT: f"{name} is cut off"}
             if kind in self._delay.kinds:
                 self._faulty[connection] = -1, name
-                self._note(self._delay.fault, faults[self._delay.fault], process=process)
+                self._record_step(self._delay.fault, faults[self._delay.fault], process=process)
                 return self._delay.fault
             if connection in self._delivered:
                 return ""
             self._delivered.add(connection)
-            if fault := self._choose(process, kind, faults):
+            if fault := self._pass_fault_point(process, kind, faults):
                 self._faulty[connection] = max(0, len(self._actions) - 1), name
             return fault
 
@@ -354,17 +358,17 @@ class Execution(Processes):
 
     def _call_cloud(self, call: Read | CloudChange, perform: Callable[[], Any]) -> Any:
         process = "cloud-controller-manager"
-        self._may_race(process, CLOUD, f"{process} calls {call}")
-        if self._choose(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
+        self._offer_race(process, CLOUD, f"{process} calls {call}")
+        if self._pass_fault_point(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
             return Refusal("the cloud is unavailable")
         before = self.history.cloud.state.resources
         result = perform()
         if self.history.cloud.state.resources != before:
-            self._note("call", f"{process} calls {call}", CLOUD, call)
-            self._may_crash(process, CLOUD)
+            self._record_step("call", f"{process} calls {call}", CLOUD, call)
+            self._offer_crash(process, CLOUD)
         return result
 
-    def _before_access(self, request: Request) -> None:
+    def _interleave_before_access(self, request: Request) -> None:
         """Let the user act just before the API server accesses its store, as an Interrupt or a race demands."""
         if self._rivals:
             (rival, *later) = self._rivals
@@ -373,26 +377,26 @@ class Execution(Processes):
                 self._act(rival)
             self._rivals = later
         if self._kinds:
-            actor = actor_of(request.headers["user-agent"])
+            actor = identify_actor(request.headers["user-agent"])
             stored = f"the API server accesses the store for {request.method} {request.path} of {actor}"
-            self._may_race(request.headers["user-agent"], _subject(request), stored)
+            self._offer_race(request.headers["user-agent"], _parse_resource(request), stored)
 
-    def _written(self, write: Write) -> None:
-        self._note(WRITE, write, cause=write)
+    def _note_write(self, write: Write) -> None:
+        self._record_step(WRITE, write, cause=write)
 
     # ---- faults
 
-    def _may_race(self, process: str, subject: str, before: str) -> None:
+    def _offer_race(self, process: str, subject: str, before: str) -> None:
         action = self._actions[0] if self._actions else None
         can_race = isinstance(action, Send) and action.may_race
-        if can_race and self._choose(process, subject, {RACE: f"the user acts just before {before}"}):
+        if can_race and self._pass_fault_point(process, subject, {RACE: f"the user acts just before {before}"}):
             self._act(self._actions.popleft())
 
-    def _may_crash(self, process: str, subject: str) -> None:
-        if self._choose(process, subject, {CRASH: f"{process} crashes and restarts"}):
+    def _offer_crash(self, process: str, subject: str) -> None:
+        if self._pass_fault_point(process, subject, {CRASH: f"{process} crashes and restarts"}):
             raise _Crashed
 
-    def _choose(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:
+    def _pass_fault_point(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:
         """Pass a point at which these faults are possible, each given with its sentence. Return the one to inject, or ""."""
         script = self._script
         # A kubelet gets faults only if it is the component under test.
@@ -405,7 +409,7 @@ class Execution(Processes):
             self.offers[len(self.steps)] += [Fault(self._points, name) for name in possible]
         elif self._faults[0].point == self._points:
             name = self._faults.popleft().name
-            self._note(name, faults[name], cause=cause, process=process)
+            self._record_step(name, faults[name], cause=cause, process=process)
             return name
         return ""
 
@@ -420,11 +424,11 @@ class Execution(Processes):
         self._cloud.resync = None
         findings = self._checker.check_event(RESYNC, overdue, self.history)
         if any(map(is_violated, findings.values())):
-            self._note(RESYNC, "all processes are idle, and a resync is tried out", RESYNC, overdue)
+            self._record_step(RESYNC, "all processes are idle, and a resync is tried out", RESYNC, overdue)
         else:
             self.steps[-1] = self.steps[-1]._replace(kept=self.steps[-1].kept | {*findings})
 
-    def _note(self, name: str, what: Write | str, kind: str = "", cause: object = None, process: str = "") -> None:
+    def _record_step(self, name: str, what: Write | str, kind: str = "", cause: object = None, process: str = "") -> None:
         """Add a step, and check the rules about its kind. What precedes a given fault was checked in an earlier execution."""
         if self._faults:
             findings = {}
@@ -443,7 +447,7 @@ class Execution(Processes):
             raise _Violated
 
 
-def _subject(request: Request) -> str:
+def _parse_resource(request: Request) -> str:
     """Return the kind of a request's object, with the subresource if there is one. Discovery has no kind."""
     if request.path.count("/") < (3 if request.path.startswith("/api/") else 4):
         return ""

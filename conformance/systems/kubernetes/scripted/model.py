@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, QUIESCENT, RACE, Execution, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
@@ -48,10 +48,10 @@ class Executions:
         """The execution of the setup."""
         return Execution(self.script)
 
-    def steps(self, faults: tuple[Fault, ...]) -> list[Step]:
+    def execute(self, faults: tuple[Fault, ...]) -> list[Step]:
         """Return the steps of the execution with these faults, which is run at the first call."""
         if faults not in self._done:
-            with without_collector():
+            with pause_collector():
                 execution = Execution(self.script, self.setup, self._kinds, faults)
             self._done[faults] = execution.steps, execution.offers
         return self._done[faults][0]
@@ -62,7 +62,7 @@ class Executions:
 
     def events(self, _component: int, state: Any) -> Iterator[Event]:
         """Yield the next step of the execution, and the faults that may come in its place."""
-        steps = self.steps(state.faults)
+        steps = self.execute(state.faults)
         if state.steps < len(steps):
             yield Event(steps[state.steps].name)
         _, offers = self._done[state.faults]
@@ -74,7 +74,7 @@ class Executions:
         faults = (*state.faults, event.argument) if event.argument else state.faults
         if len(faults) > self._faults_max:
             return system.Step(state, beyond=FAULTS)
-        step = self.steps(faults)[state.steps]
+        step = self.execute(faults)[state.steps]
         return system.Step(Position(faults, state.steps + 1, step.kept, step.violated))
 
     def receive(self, _component: int, _state: Any, _message: Message) -> None:
@@ -84,12 +84,12 @@ class Executions:
         """Return the step that has led to a state. The states of the setup have negative numbers."""
         if state.steps < 0:
             return next((step.sentence for step in self.setup.steps[: state.steps][-1:]), "the store is empty")
-        return self.steps(state.faults)[state.steps - 1].sentence if state.steps else "the setup is done"
+        return self.execute(state.faults)[state.steps - 1].sentence if state.steps else "the setup is done"
 
     def narrate(self, path: Sequence[tuple[Any, Action]]) -> list[Narrated]:
         """Word each step of a path. The actor of a write is its sender."""
         positions: list[Any] = [action.taken[0].step.state for _, action in path]
-        steps = [self.steps(position.faults)[position.steps - 1] for position in positions]
+        steps = [self.execute(position.faults)[position.steps - 1] for position in positions]
         return [Narrated("cluster" if isinstance(step.what, str) else step.what.actor, step.sentence) for step in steps]
 
 
@@ -121,9 +121,9 @@ def model(
         executions,
         ("cluster",),
         messages_max=0,
-        always=tuple([_never_violated(id_, sentence) for id_, sentence in (rules | idle).items()]),
-        sometimes=tuple(map(_tested, rules)),
-        observable=tuple([_hazard(rule) for rule in executions.script.hazards]),
+        always=tuple([_make_invariant(id_, sentence) for id_, sentence in (rules | idle).items()]),
+        sometimes=tuple(map(_make_coverage_goal, rules)),
+        observable=tuple([_make_hazard(rule) for rule in executions.script.hazards]),
         preventions={
             rule.id: "no setting of Kubernetes; --set fixed=true explores the components with a fix"
             for rule in explored.hazards
@@ -136,16 +136,16 @@ def model(
     )
 
 
-def _never_violated(id_: str, sentence: str) -> Property:
+def _make_invariant(id_: str, sentence: str) -> Property:
     return Property(id_, sentence, lambda state: id_ not in state.violated)
 
 
-def _hazard(rule: Rule) -> Property:
+def _make_hazard(rule: Rule) -> Property:
     sentence = f"Kubernetes does not guarantee this: {rule.sentence}"
     return Property(rule.id, sentence, lambda state: rule.id not in state.violated)
 
 
-def _tested(id_: str) -> Property:
+def _make_coverage_goal(id_: str) -> Property:
     return Property(f"{id_}_is_tested", f"A step could have violated {id_}.", lambda state: id_ in state.kept)
 
 

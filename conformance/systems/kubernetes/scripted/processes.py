@@ -23,7 +23,7 @@ SCHEDULER = "kube-scheduler"
 KUBELET = "kubelet/"
 
 
-def starts(script: Script, history: History) -> dict[str, Start]:
+def build_starters(script: Script, history: History) -> dict[str, Start]:
     """Return the function that starts each process, by the name of the process."""
     starters: dict[str, Start] = {}
     if script.controllers:
@@ -35,10 +35,10 @@ def starts(script: Script, history: History) -> dict[str, Start]:
     if script.scheduler:
         starters[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler.with_release(script.release))
     for node, machine in history.machines.items():
-        starters[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _without_heartbeats, machine)
+        starters[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _start_without_heartbeats, machine)
     return starters
 
 
-def _without_heartbeats(machine: Machine, handle: Handle, notify: Callable[[], None]) -> Running:
+def _start_without_heartbeats(machine: Machine, handle: Handle, notify: Callable[[], None]) -> Running:
     """Start only the part of a kubelet that runs pods."""
     return ControllerManager((pods_controller(machine, NO_BUGS),), handle, notify, KUBELET + machine.name)

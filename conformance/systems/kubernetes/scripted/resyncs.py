@@ -57,42 +57,42 @@ POLLING = (
 """The controllers that leave known work to a key's timer, as do all periodic passes. They only must have that timer."""
 
 
-def _objects(controller: Controller, view: View) -> Iterable[Hashable]:
+def _list_object_keys(controller: Controller, view: View) -> Iterable[Hashable]:
     return map(key_of, view.all(controller.watches[0].resource))
 
 
-def _objects_and_pods(controller: Controller, view: View) -> Iterable[Hashable]:
-    return [*_objects(controller, view), *[("pod", key_of(pod)) for pod in view.all(PODS)]]
+def _list_object_and_pod_keys(controller: Controller, view: View) -> Iterable[Hashable]:
+    return [*_list_object_keys(controller, view), *[("pod", key_of(pod)) for pod in view.all(PODS)]]
 
 
-def _dependents_and_owners(controller: Controller, view: View) -> Iterable[Hashable]:
+def _list_collector_keys(controller: Controller, view: View) -> Iterable[Hashable]:
     resources = [watched.resource for watched in (*controller.watches, *controller.custom(view))]
     return [Collected(resource, key_of(value)) for resource in resources for value in view.all(resource)]
 
 
-def _volumes_and_claims(controller: Controller, view: View) -> Iterable[Hashable]:
+def _list_binder_keys(controller: Controller, view: View) -> Iterable[Hashable]:
     resources = [watched.resource for watched in controller.watches if watched.resource.plural.startswith("persistent")]
     return [Bound(resource, key_of(value)) for resource in resources for value in view.all(resource)]
 
 
-def _tokens(controller: Controller, view: View) -> Iterable[Hashable]:
+def _list_token_keys(controller: Controller, view: View) -> Iterable[Hashable]:
     for secret in view.all(controller.watches[0].resource):
         if secret.get("type") == "kubernetes.io/service-account-token":
             yield Token(key_of(secret), at(secret, "metadata", "annotations", "kubernetes.io/service-account.name"))
 
 
-def _used_nodes(_controller: Controller, view: View) -> Iterable[Hashable]:
+def _list_used_nodes(_controller: Controller, view: View) -> Iterable[Hashable]:
     return sorted({node_of(value) for value in (*view.all(PODS), *view.all(ATTACHMENTS))} - {""})
 
 
 KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
-    "attachdetach-controller": _used_nodes,
-    "disruption-controller": _objects_and_pods,
-    "generic-garbage-collector": _dependents_and_owners,
-    "job-controller": _objects_and_pods,
+    "attachdetach-controller": _list_used_nodes,
+    "disruption-controller": _list_object_and_pod_keys,
+    "generic-garbage-collector": _list_collector_keys,
+    "job-controller": _list_object_and_pod_keys,
     "node-ipam-controller": lambda *_: ["ranges"],
-    "persistent-volume-binder": _volumes_and_claims,
-    "tokens-controller": _tokens,
+    "persistent-volume-binder": _list_binder_keys,
+    "tokens-controller": _list_token_keys,
 }
 """How to list the work queue keys of a controller, unless they are its periodic pass or the objects of its first watch."""
 
@@ -100,7 +100,7 @@ KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
 def _find_keys(controller: Controller, view: View, machine: Machine | None) -> Iterable[Hashable]:
     if machine and controller.name == "pods":
         return sorted({*machine.pods, *map(uid, view.all(PODS))})
-    return controller.starts or KEYS.get(controller.flag_name or controller.name, _objects)(controller, view)
+    return controller.starts or KEYS.get(controller.flag_name or controller.name, _list_object_keys)(controller, view)
 
 
 class _Task(NamedTuple):
@@ -174,7 +174,7 @@ class Resync:
         self._copy = None
         self._cloud = self._history.cloud.state
         memory = task.memory
-        with self._restoring(task.machine):
+        with self._restore_afterwards(task.machine):
             for _ in range(passes):
                 now = self._history.now + after_s
                 result = self._run(task.reconcile(memory, task.key, now), now)
@@ -185,7 +185,7 @@ class Resync:
         return [Overdue(task.actor, change, after_s) for change in self._changes[:1]]
 
     @contextmanager
-    def _restoring(self, machine: Machine | None) -> Iterator[None]:
+    def _restore_afterwards(self, machine: Machine | None) -> Iterator[None]:
         """Undo what a kubelet does to its machine. Its status shows all of that, except for pods that are deleted."""
         if machine is None:
             yield

@@ -90,8 +90,8 @@ class Api(ReportingServer):
 
     def _add(self, write: Write) -> None:
         """Add a write to the history. A custom kind loses its group, since scripts name it by the plural alone."""
-        old = _without_managed_fields(write.old)
-        new = _without_managed_fields(write.new)
+        old = _strip_managed_fields(write.old)
+        new = _strip_managed_fields(write.new)
         write = write._replace(kind=write.kind.partition(".")[0], old=old, new=new, time=self._history.now)
         self._history.add(write)
         self._note(write)
@@ -101,7 +101,7 @@ def _copy_store(api: Api | None) -> Server:
     return Server.alone(backend=Backend(committed=api.store.backend.written() if api else None))
 
 
-def _without_managed_fields(value: Object | None) -> Object | None:
+def _strip_managed_fields(value: Object | None) -> Object | None:
     """Return an object without managedFields. Scripts send such objects back, and must not claim their fields for others."""
     if value is None:
         return None

@@ -46,23 +46,23 @@ def one_of(*sends: Send) -> Move:
     return lambda _history, random: random.choice(sends)
 
 
-def pods_of_walk(history: History) -> list[Object]:
+def list_walk_pods(history: History) -> list[Object]:
     """Return the pods that moves act on."""
     pods = [pod for pod in history.objects.all("pods") if namespace(pod) == DEFAULT]
     return [pod for pod in pods if not BYSTANDER["annotations"].keys() & pod["metadata"].get("annotations", ())]
 
 
-def some_pod(act: Callable[[Object, History, Random], Send]) -> Move:
+def act_on_some_pod(act: Callable[[Object, History, Random], Send]) -> Move:
     """Return the move that does something to a pod which has not ended."""
 
     def move(history: History, random: Random) -> Send:
-        pods = [pod for pod in pods_of_walk(history) if not has_ended(pod)]
+        pods = [pod for pod in list_walk_pods(history) if not has_ended(pod)]
         return act(random.choice(pods), history, random) if pods else together()
 
     return move
 
 
-def status(pod: Object, history: History, ready: str, phase: str = "Running", **more: object) -> Send:
+def report_pod_status(pod: Object, history: History, ready: str, phase: str = "Running", **more: object) -> Send:
     """Return a kubelet's report about a pod, with the time of the change."""
     conditions = [{"type": "Ready", "status": ready, "lastTransitionTime": timestamp(history.now)}]
     return patch(PODS, name(pod), status={"phase": phase, "conditions": conditions} | more)
@@ -70,14 +70,18 @@ def status(pod: Object, history: History, ready: str, phase: str = "Running", **
 
 def kubelets_catch_up(history: History, _random: Random) -> Send:
     """Let all terminating pods go, and all others on nodes become ready."""
-    pods = pods_of_walk(history)
+    pods = list_walk_pods(history)
     starting = [pod for pod in pods if node_of(pod) and not (is_deleted(pod) or has_ended(pod) or has(pod, "Ready"))]
-    return together(*[remove(name(pod)) for pod in pods if is_deleted(pod)], *[status(pod, history, "True") for pod in starting])
+    return together(
+        *[remove(name(pod)) for pod in pods if is_deleted(pod)], *[report_pod_status(pod, history, "True") for pod in starting]
+    )
 
 
-BECOMES_READY = some_pod(lambda pod, history, _: together() if has(pod, "Ready") else status(pod, history, "True"))
-BECOMES_UNREADY = some_pod(lambda pod, history, _: status(pod, history, "False"))
-FAILS = some_pod(lambda pod, history, _: status(pod, history, "False", "Failed"))
-IS_DELETED = some_pod(lambda pod, *_: delete(PODS, name(pod)))
-IS_REMOVED = some_pod(lambda pod, *_: remove(name(pod)))
+BECOMES_READY = act_on_some_pod(
+    lambda pod, history, _: together() if has(pod, "Ready") else report_pod_status(pod, history, "True")
+)
+BECOMES_UNREADY = act_on_some_pod(lambda pod, history, _: report_pod_status(pod, history, "False"))
+FAILS = act_on_some_pod(lambda pod, history, _: report_pod_status(pod, history, "False", "Failed"))
+IS_DELETED = act_on_some_pod(lambda pod, *_: delete(PODS, name(pod)))
+IS_REMOVED = act_on_some_pod(lambda pod, *_: remove(name(pod)))
 POD_MOVES = BECOMES_READY, BECOMES_UNREADY, FAILS, IS_DELETED, IS_REMOVED

@@ -17,11 +17,11 @@ from kubeproof.impl.control_plane.messages import Call
 VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch"}
 
 
-def audit_event(number: int, call: Call, response: Response, started: float, ended: float) -> dict[str, Any]:
+def make_audit_event(number: int, call: Call, response: Response, started: float, ended: float) -> dict[str, Any]:
     """Return the audit event of a completed request. Times are those of the server's clock."""
     request = call.request
-    reference = object_reference(request.path)
-    sent = _sent(request.body)
+    reference = parse_object_reference(request.path)
+    sent = _decode_body(request.body)
     if reference and sent and (version := (sent.get("metadata") or {}).get("resourceVersion")):
         reference["resourceVersion"] = version
     return {
@@ -30,7 +30,7 @@ def audit_event(number: int, call: Call, response: Response, started: float, end
         "auditID": f"{number:08x}",
         "stage": "ResponseComplete",
         "requestURI": request.url,
-        "verb": verb_of(request, has_name="name" in reference),
+        "verb": derive_audit_verb(request, has_name="name" in reference),
         "user": {"username": call.sender},
         "userAgent": request.headers.get("user-agent", ""),
         **({"objectRef": reference} if reference else {}),
@@ -42,7 +42,7 @@ def audit_event(number: int, call: Call, response: Response, started: float, end
     }
 
 
-def _sent(body: bytes) -> dict[str, Any] | None:
+def _decode_body(body: bytes) -> dict[str, Any] | None:
     """Return the JSON object in a request's body, if any. External clients may also send protobuf, or anything else."""
     try:
         value = msgspec.json.decode(body)
@@ -51,7 +51,7 @@ def _sent(body: bytes) -> dict[str, Any] | None:
     return value if isinstance(value, dict) else None
 
 
-def verb_of(request: Request, *, has_name: bool) -> str:
+def derive_audit_verb(request: Request, *, has_name: bool) -> str:
     """Return the verb of a request, as audit logs name it."""
     if request.method == "GET":
         if request.query.get("watch"):
@@ -60,7 +60,7 @@ def verb_of(request: Request, *, has_name: bool) -> str:
     return VERBS.get(request.method) or ("delete" if has_name else "deletecollection")
 
 
-def object_reference(path: str) -> dict[str, str]:
+def parse_object_reference(path: str) -> dict[str, str]:
     """Parse /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE. Return {} for a path without a resource."""
     parts = path.strip("/").split("/")
     parts_min = 4 if parts[0] == "apis" else 3  # The core group, under /api, has no name.

@@ -14,19 +14,19 @@ import msgspec
 
 from kubeproof.conformance.run.details.simulation import SimulatedEvent
 from kubeproof.conformance.run.run import Event
-from kubeproof.conformance.systems.kubernetes.simulation.narration import METHODS, actor_of, sentence_of
+from kubeproof.conformance.systems.kubernetes.simulation.narration import METHODS, describe_cluster_event, get_event_actor
 
 Blame = Callable[[Event], bool]
 """Whether an event may be to blame for a violation. Of several, the last one is reported."""
 _decode = msgspec.json.Decoder(Event).decode
 
 
-def by(actor: str, until_ms: float = inf) -> Blame:
+def match_actor(actor: str, until_ms: float = inf) -> Blame:
     """Return a predicate for the requests of an actor that have completed by a given time."""
-    return lambda event: event.action == "audit" and actor_of(event) == actor and (event.time_ms or 0) <= until_ms
+    return lambda event: event.action == "audit" and get_event_actor(event) == actor and (event.time_ms or 0) <= until_ms
 
 
-def named_in(problem: str) -> Blame:
+def match_named_objects(problem: str) -> Blame:
     """Return a predicate for the successful writes to objects that a message names."""
     words = {*re.findall(r"[\w.-]+", problem)}
 
@@ -40,7 +40,7 @@ def named_in(problem: str) -> Blame:
     return blame
 
 
-def last_line(lines: list[bytes], blame: Blame) -> int | None:
+def find_last_line(lines: list[bytes], blame: Blame) -> int | None:
     """Return the number of the last line that is to blame. Line 1 is the header."""
     return next((number for number in range(len(lines), 1, -1) if blame(_decode(lines[number - 1]))), None)
 
@@ -48,5 +48,5 @@ def last_line(lines: list[bytes], blame: Blame) -> int | None:
 def describe_event(lines: list[bytes], number: int) -> tuple[SimulatedEvent, str]:
     """Return the actor and the time of the event in a line, and a sentence that says when and what happened."""
     event = _decode(lines[number - 1])
-    sentence = f"line {number}, at {(event.time_ms or 0) / 1000:.3f} s: {sentence_of(event)}"
-    return SimulatedEvent(actor_of(event), event.time_ms, number), sentence
+    sentence = f"line {number}, at {(event.time_ms or 0) / 1000:.3f} s: {describe_cluster_event(event)}"
+    return SimulatedEvent(get_event_actor(event), event.time_ms, number), sentence

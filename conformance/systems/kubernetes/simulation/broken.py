@@ -41,7 +41,7 @@ def find_printed_id(rule: str) -> str:
     return PRINTED.get(rule) or translate_id(rule, NEEDS)
 
 
-class Broken(Exception):
+class PropertyViolated(Exception):
     """A property is violated by a `request`, or by an `actor`, if that is known. `line` is that of the request."""
 
     def __init__(self, property_: str, reason: str, actor: str = "", request: Request | None = None) -> None:

@@ -1,8 +1,8 @@
 """The liveness check of a cluster simulation: whether the cluster has converged after the faults have ended.
 
-simulate.py polls `problems` until it yields nothing, or until the time is up, which violates the property `convergence`. In a
-converged cluster each component has one leader, nodes and pods are ready, workloads match their specs, and the etcd members and
-the API servers' watch caches agree.
+simulate.py polls `find_convergence_problems` until it yields nothing, or until the time is up, which violates the property
+`convergence`. In a converged cluster each component has one leader, nodes and pods are ready, workloads match their specs,
+and the etcd members and the API servers' watch caches agree.
 """
 
 from __future__ import annotations
@@ -36,42 +36,42 @@ AWAITED = (
 """The rules that must hold before a Run ends. Others may take longer, so that a new rule changes no Run."""
 
 
-def problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[str]:
+def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[str]:
     """Yield a sentence for each way in which the cluster has not converged."""
     safety.catch_up()
     objects = safety.history.objects
-    yield from _masters(cluster)
-    yield from _machines(objects, cluster)
-    yield from _workloads(objects)
+    yield from _check_leaders(cluster)
+    yield from _check_machines(objects, cluster)
+    yield from _check_workloads(objects)
     is_miscounted = any(request.method == "POST" for request in safety.unknown)
     for rule in safety.checker.rules:
         if is_miscounted and rule.id == "quotas_show_the_usage":
             continue  # A creation without a response stays counted until the quota's next resync, which comes after the run.
         if CONVERGED in rule.kinds and rule.id in rules and is_violated(finding := rule.holds(None, safety.history)):
             yield f"{describe(finding)} ({rule.id})"
-    yield from _members(cluster)
+    yield from _check_stores(cluster)
 
 
-def _masters(cluster: Cluster) -> Iterator[str]:
+def _check_leaders(cluster: Cluster) -> Iterator[str]:
     for lease in {component.lease for component in cluster.components}:
         leaders = [component.name for component in cluster.components if component.lease == lease and component.leads]
         if len(leaders) != 1:
             yield f"{lease} has {len(leaders)} leaders"
 
 
-def _machines(objects: Objects, cluster: Cluster) -> Iterator[str]:
+def _check_machines(objects: Objects, cluster: Cluster) -> Iterator[str]:
     """Check that each machine has a ready node and runs no deleted pod, and that no traffic goes to a lost machine."""
     for kubelet, machine in zip(cluster.kubelets, cluster.nodes, strict=True):
         node = objects.get("nodes", machine.name)
         if kubelet.machine.is_lost:
-            for pod in objects.on_node("pods", machine.name):
+            for pod in objects.list_on_node("pods", machine.name):
                 if has(pod, "Ready"):
                     yield f"the pod {name(pod)} is ready on {machine.name}, which has failed permanently"
             continue
         if not has(node, "Ready") or items(node, "spec", "taints"):
             yield f"the node {machine.name} is not ready"
         for running in machine.running(kubelet.machine.now):
-            if not objects.with_uid("pods", running.uid):
+            if not objects.get_by_uid("pods", running.uid):
                 yield f"{machine.name} still runs the pod {running.name}, which was deleted"
     lost = {server.address for server in cluster.servers if server.machine.is_lost}
     for subset in items(objects.get("endpoints", "kubernetes"), "subsets"):
@@ -80,7 +80,7 @@ def _machines(objects: Objects, cluster: Cluster) -> Iterator[str]:
                 yield f"the Service kubernetes points to {address['ip']}, which has failed permanently"
 
 
-def _workloads(objects: Objects) -> Iterator[str]:
+def _check_workloads(objects: Objects) -> Iterator[str]:
     """Check that pods are ready, deleted namespaces are empty, and the statuses of workloads are current.
 
     The rules allow pods that cannot start, but simulated users create none. Only a DaemonSet's pod may be on a lost machine.
@@ -89,7 +89,7 @@ def _workloads(objects: Objects) -> Iterator[str]:
         if not is_healthy(pod) and not has_ended(pod) and all(owner["kind"] != "DaemonSet" for owner in owners(pod)):
             yield f"the pod {name(pod)} is not ready"
     for namespace in filter(is_deleted, objects.all("namespaces")):
-        for value in objects.within(name(namespace)):
+        for value in objects.list_in_namespace(name(namespace)):
             yield f"the {value['kind']} {name(value)} is in the namespace {name(namespace)}, which is deleted"
     for workload in objects.all("deployments") + objects.all("statefulsets"):
         is_observed = at(workload, "status", "observedGeneration") == workload["metadata"]["generation"]
@@ -98,7 +98,7 @@ def _workloads(objects: Objects) -> Iterator[str]:
             yield f"the status of the {workload['kind']} {name(workload)} is old"
 
 
-def _members(cluster: Cluster) -> Iterator[str]:
+def _check_stores(cluster: Cluster) -> Iterator[str]:
     """Check that etcd's members agree at their common revision, and that each watch cache equals etcd at its own."""
     stores = {process.name: process.member.server.kv.store for process in cluster.etcd if process.member}
     revision = min(store.revision for store in stores.values())

@@ -14,7 +14,7 @@ import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import shown_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import encode_trace_body
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
@@ -36,7 +36,7 @@ STOP = "stop"
 """The actions of clients, and the end of the Run."""
 
 
-class Live(Struct, frozen=True):
+class LiveOptions(Struct, frozen=True):
     """The inputs of a session besides its plan. The header of the trace has them, too."""
 
     begin_s: float
@@ -50,7 +50,7 @@ class Live(Struct, frozen=True):
     """Runs of earlier releases have neither of the two."""
 
 
-def unseen(_name: str, _where: str, _seconds: int) -> None:
+def ignore_fault(_name: str, _where: str, _seconds: int) -> None:
     """Do nothing: by default, faults are not reported while they happen."""
 
 
@@ -74,10 +74,12 @@ class Close(Struct):
 class LiveCluster:
     """The cluster with its trace. The caller advances the time of `world`."""
 
-    def __init__(self, plan: Plan, live: Live, file: LineSink | None, report: Report = unseen, hashed: Hashed = keep) -> None:
+    def __init__(
+        self, plan: Plan, live: LiveOptions, file: LineSink | None, report: Report = ignore_fault, hashed: Hashed = keep
+    ) -> None:
         """`report` is called for each fault."""
         self.world = World(plan.seed)
-        self._recording = Recording(self.world, plan.options() | msgspec.to_builtins(live), file, is_judged=False)
+        self._recording = Recording(self.world, plan.to_options() | msgspec.to_builtins(live), file, is_judged=False)
         is_external = plan.topology == "external"
         bugs = switched_on(plan.bugs)
         options = Options(
@@ -86,11 +88,11 @@ class LiveCluster:
         access = Access(live.authorization or OPEN.authorization, live.admin_token_sha256 or "")
         self._cluster = Cluster(self.world, options._replace(access=access, hashed=hashed, release=plan.release), self._recording)
         self._report = report
-        self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
+        self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._report_fault).start)
 
-    def ask(self, master: int, request: Request, then: Callable[[Response], object]) -> int:
+    def send(self, master: int, request: Request, then: Callable[[Response], object]) -> int:
         """Send a request to the control-plane node with this index, and return the request's number there."""
-        body = shown_body(request.body) if request.body else UNSET
+        body = encode_trace_body(request.body) if request.body else UNSET
         self._note(CALL, Call(master=master, method=request.method, path=request.url, headers=dict(request.headers), body=body))
         return self._cluster.ports[master].ask(request, then)
 
@@ -103,7 +105,7 @@ class LiveCluster:
         """End the Run."""
         self._note(STOP, None)
 
-    def _happened(self, name: str, where: str, seconds: int) -> None:
+    def _report_fault(self, name: str, where: str, seconds: int) -> None:
         self._recording.fault(name, where, seconds)
         self._report(name, where, seconds)
 

@@ -18,20 +18,20 @@ METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELET
 _CHANGES = {"ADDED": "the creation", "MODIFIED": "a change", "DELETED": "the deletion"}
 
 
-def actor_of(event: Event) -> str:
+def get_event_actor(event: Event) -> str:
     """Return who acts in an event. For a request that is its sender, not the API server that has logged it."""
     return str(event.args["user"]["username"]) if event.action == "audit" and event.args else event.actor
 
 
-def sentence_of(event: Event) -> str | None:
+def describe_cluster_event(event: Event) -> str | None:
     """Return who does what to which object, or None for an event that the simulator does not write in this form."""
     args = event.args or {}
     try:
         match event.action:
             case "audit":
-                return _of_request(actor_of(event), args)
+                return _describe_request(get_event_actor(event), args)
             case "watch":
-                return f"{event.actor} {_of_watch(args)}"
+                return f"{event.actor} {_describe_watch_line(args)}"
             case "fault":
                 return f"the fault {args['name']} hits {args['where'] or 'the cluster'} for {args['seconds']} s"
             case "heal":
@@ -41,28 +41,28 @@ def sentence_of(event: Event) -> str | None:
     return None
 
 
-def _of_request(sender: str, audit: Mapping[str, Any]) -> str:
+def _describe_request(sender: str, audit: Mapping[str, Any]) -> str:
     code = audit["responseStatus"]["code"]
     target = audit.get("objectRef")
     if target and audit["verb"] in METHODS:
         body = json.dumps(audit.get("requestObject")).encode()
         request = Request.to(METHODS[audit["verb"]], audit["requestURI"], body=body)
-        return sentences.sentence(
-            sender, filter(None, [sentences.of_request(request, Response(code, audit.get("responseObject")))])
+        return sentences.compose_sentence(
+            sender, filter(None, [sentences.describe_write_request(request, Response(code, audit.get("responseObject")))])
         )
-    what = sentences.named(target["resource"], target.get("name", ""), "").strip() if target else audit["requestURI"]
+    what = sentences.format_object_name(target["resource"], target.get("name", ""), "").strip() if target else audit["requestURI"]
     where = f" in {target['namespace']}" if target and "namespace" in target else ""
     verb = "lists" if audit["verb"] == "list" else "reads"
     failure = f", and gets {code}" if code >= 400 else ""
     return f"{sender} {verb} {what}{where}{failure}"
 
 
-def _of_watch(line: Mapping[str, Any]) -> str:
+def _describe_watch_line(line: Mapping[str, Any]) -> str:
     server, resource, _ = line["stream"].split("/", 2)
     if line["kind"] == "LIST":
         return f"lists {resource} at {server}: {len(line['items'])} at version {line['resourceVersion']}"
     if line["kind"] == "WATCH":
         return f"starts to watch {resource} at {server} from version {line['resourceVersion']}"
     if line["type"] in _CHANGES:
-        return f"observes {_CHANGES[line['type']]} of {sentences.name_of(line['object'])}"
+        return f"observes {_CHANGES[line['type']]} of {sentences.format_kind_and_name(line['object'])}"
     return f"observes {'a bookmark' if line['type'] == 'BOOKMARK' else 'an error'} in its watch of {resource}"

@@ -36,7 +36,7 @@ class Plan(NamedTuple):
     workload: tuple[str, ...] = ()
     release: Release = MIXED
 
-    def options(self) -> dict[str, Any]:
+    def to_options(self) -> dict[str, Any]:
         """Return the plan as the options of a trace's header."""
         options = {"simulation": "cluster", **self._asdict()}
         if self.release is MIXED:
@@ -44,7 +44,7 @@ class Plan(NamedTuple):
         return options
 
 
-def plan_of(
+def make_cluster_plan(
     masters: int = 3,
     nodes: int = 10,
     seed: int = 1,
@@ -74,6 +74,6 @@ def plan_of(
     return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})), read_release(release))
 
 
-def plan_from(options: Mapping[str, Any]) -> Plan:
+def read_cluster_plan(options: Mapping[str, Any]) -> Plan:
     """Return the plan in the header of a trace. Raises InvalidInput."""
-    return plan_of(**read_plan(Plan, options)._asdict())
+    return make_cluster_plan(**read_plan(Plan, options)._asdict())

@@ -11,11 +11,11 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kubeproof.conformance.run import format as format_
-from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.format import TraceVerdicts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
-from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
-from kubeproof.conformance.systems.kubernetes.simulation.audit import audit_event
+from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
+from kubeproof.conformance.systems.kubernetes.simulation.audit import make_audit_event
 from kubeproof.conformance.systems.kubernetes.simulation.streams import Streams
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.machine import BEGIN_S
@@ -50,13 +50,13 @@ class Recording:
         if self._file:
             self._file.write(line)
 
-    def lines(self) -> list[bytes]:
+    def get_lines(self) -> list[bytes]:
         """Return the lines of the Run so far."""
         return bytes(self._lines).splitlines()
 
-    def judged(self, limits: Limits) -> Judged:
+    def check_trace(self, limits: Limits) -> TraceVerdicts:
         """Check the whole trace as `kubeproof check` does, except for the rules that were checked during the run."""
-        return judge_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits, rules=())
+        return check_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits, rules=())
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. It has the true times, since faults skew clocks by more than checkers allow."""
@@ -65,7 +65,7 @@ class Recording:
         self.requests += 1
         now = self._begin_s + self._world.now_ms / 1000
         if not call.request.query.get("watch"):
-            self._write("audit", server, audit_event(self.requests, call, response, now - (ended - begun), now))
+            self._write("audit", server, make_audit_event(self.requests, call, response, now - (ended - begun), now))
         self.judge_answer(call, response)
 
     def watch(self, component: Component) -> None:

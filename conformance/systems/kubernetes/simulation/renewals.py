@@ -15,13 +15,13 @@ from msgspec import json
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
+from kubeproof.conformance.systems.kubernetes.simulation.broken import PropertyViolated
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.messages import Call
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"
 CONFLICT = 409
-IN_VAIN = 3
+CONFLICTS_MAX = 3
 """This many consecutive conflicts cannot be explained by requests that were already in flight."""
 
 
@@ -35,7 +35,7 @@ class Renewals:
         """The renewals of each client that were rejected since it has read its Lease."""
 
     def take(self, call: Call, response: Response) -> None:
-        """Check one response. Raises Broken."""
+        """Check one response. Raises PropertyViolated."""
         request = call.request
         if not request.path.startswith(LEASES):
             return
@@ -47,11 +47,15 @@ class Renewals:
         name = request.path.removeprefix(LEASES)
         holder = json.decode(request.body)["spec"]["holderIdentity"]
         lease = self._history.objects.get("leases", name, "kube-system")
-        if self._rejected[call.sender] == IN_VAIN and holder == at(lease, "spec", "holderIdentity"):
-            raise Broken("rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again", call.sender)
+        if self._rejected[call.sender] == CONFLICTS_MAX and holder == at(lease, "spec", "holderIdentity"):
+            raise PropertyViolated(
+                "rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again", call.sender
+            )
 
     def take_release(self, leader: str, is_tried: bool) -> None:
-        """Check that a leader that has to stop has tried to release its Lease. Raises Broken."""
+        """Check that a leader that has to stop has tried to release its Lease. Raises PropertyViolated."""
         self._checked.add("stopped_leaders_release")
         if not is_tried:
-            raise Broken("stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire", leader)
+            raise PropertyViolated(
+                "stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire", leader
+            )

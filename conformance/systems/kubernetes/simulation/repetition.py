@@ -17,13 +17,13 @@ from typing import Any, Protocol, TypeVar
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.run.difference import Different
+from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import Event, LineSink
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body
 from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, NEEDS_VALUES, OMITTED, PLACEHOLDER
-from kubeproof.conformance.systems.kubernetes.simulation.live import CALL, CLOSE, STOP, Call, Close, Live, LiveCluster
+from kubeproof.conformance.systems.kubernetes.simulation.live import CALL, CLOSE, STOP, Call, Close, LiveCluster, LiveOptions
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.control_plane.connection import RemoteWatch
@@ -31,7 +31,7 @@ from kubeproof.impl.control_plane.connection import RemoteWatch
 Args = TypeVar("Args", Call, Close)
 
 
-class Recorded(LineSink, Protocol):
+class ComparingSink(LineSink, Protocol):
     """Compares the lines of a new trace with the original, and lets the replay read ahead in the original."""
 
     def ahead(self) -> Iterator[Event]: ...
@@ -45,7 +45,7 @@ def has_clients(options: Mapping[str, object]) -> bool:
 def remake(plan: Plan, options: Mapping[str, object]) -> Callable[[Limits, Any], None]:
     """Return a function that replays the session and writes its trace again. Raises InvalidInput."""
     try:
-        live = msgspec.convert(options, Live)
+        live = msgspec.convert(options, LiveOptions)
     except msgspec.ValidationError as error:
         raise InvalidInput("options", None, str(error)) from None
     if options.get(HIDES_VALUES):
@@ -56,7 +56,7 @@ def remake(plan: Plan, options: Mapping[str, object]) -> Callable[[Limits, Any],
 class _WithPlaceholders:
     """A sink that substitutes the recorded line for a new one if they differ only in redacted values."""
 
-    def __init__(self, file: Recorded) -> None:
+    def __init__(self, file: ComparingSink) -> None:
         self._file = file
         self._ahead, self._recorded = tee(file.ahead())
         self._has_placeholders = False
@@ -69,33 +69,33 @@ class _WithPlaceholders:
         """Compare the next line. Raises LimitReached if a difference may come from a placeholder."""
         new = msgspec.json.decode(line)
         recorded = next(self._recorded, None) if "action" in new else None
-        if recorded is not None and _agrees(msgspec.to_builtins(recorded), new):
+        if recorded is not None and _is_equal_when_redacted(msgspec.to_builtins(recorded), new):
             line = bytearray(msgspec.json.encode(recorded))
         self._has_placeholders |= new.get("action") == CALL and bool(PLACEHOLDER.search(line.decode()))
         try:
             self._file.write(line)
-        except Different as different:
+        except ReplayMismatch as different:
             if self._has_placeholders:
                 raise LimitReached(f"{different}; that {NEEDS_VALUES}") from None
             raise
 
 
-def _agrees(recorded: Any, new: Any) -> bool:
+def _is_equal_when_redacted(recorded: Any, new: Any) -> bool:
     if recorded == new:
         return True
     if isinstance(recorded, dict) and isinstance(new, dict):
         if "auditID" in recorded:
-            new = _without_omitted(new, recorded)
-        return recorded.keys() == new.keys() and all(_agrees(value, new[key]) for key, value in recorded.items())
+            new = _drop_unrecorded_bodies(new, recorded)
+        return recorded.keys() == new.keys() and all(_is_equal_when_redacted(value, new[key]) for key, value in recorded.items())
     if isinstance(recorded, list) and isinstance(new, list):
-        return len(recorded) == len(new) and all(map(_agrees, recorded, new))
+        return len(recorded) == len(new) and all(map(_is_equal_when_redacted, recorded, new))
     if isinstance(recorded, str) and isinstance(new, str) and PLACEHOLDER.match(recorded):
         # Components write messages and tokens, which are hidden in the Run and not in its repetition.
         return recorded == OMITTED or not PLACEHOLDER.match(new)
     return False
 
 
-def _without_omitted(new: dict[str, Any], recorded: dict[str, Any]) -> dict[str, Any]:
+def _drop_unrecorded_bodies(new: dict[str, Any], recorded: dict[str, Any]) -> dict[str, Any]:
     """Drop the bodies of a new audit event that the recorded one lacks.
 
     The original has no schemas, and no object that was sent in protobuf. The replay sends such an object as JSON.
@@ -106,7 +106,7 @@ def _without_omitted(new: dict[str, Any], recorded: dict[str, Any]) -> dict[str,
     return kept
 
 
-def _repeat(plan: Plan, live: Live, limits: Limits, file: Recorded) -> None:
+def _repeat(plan: Plan, live: LiveOptions, limits: Limits, file: ComparingSink) -> None:
     """Repeat the clients' actions. A trace without a final `stop` is that of a server that was killed."""
     cluster = LiveCluster(plan, live, file)
     for event in file.ahead():
@@ -116,7 +116,7 @@ def _repeat(plan: Plan, live: Live, limits: Limits, file: Recorded) -> None:
         limits.check()
         if event.action == CALL:
             call = _read(event, Call, plan.masters)
-            cluster.ask(call.master, Request.to(call.method, call.path, call.headers, _body(call)), _ignore)
+            cluster.send(call.master, Request.to(call.method, call.path, call.headers, _decode_body(call)), _ignore)
         elif event.action == CLOSE:
             close = _read(event, Close, plan.masters)
             cluster.close(close.master, close.number)
@@ -136,9 +136,9 @@ def _read(event: Event, type_: type[Args], masters: int) -> Args:
     return args
 
 
-def _body(call: Call) -> bytes:
+def _decode_body(call: Call) -> bytes:
     try:
-        return b"" if call.body is UNSET else sent_body(call.body)
+        return b"" if call.body is UNSET else decode_trace_body(call.body)
     except ValueError as error:
         raise InvalidInput("events", None, f"{CALL}: body: {error}") from None
 

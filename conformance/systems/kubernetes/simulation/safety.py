@@ -18,9 +18,9 @@ from kubeproof.conformance.systems.kubernetes.host.server import OWN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, REFERENCE, Finding
-from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken, find_printed_id
+from kubeproof.conformance.systems.kubernetes.simulation.broken import PropertyViolated, find_printed_id
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.cloud.cloud import Cloud, State
 from kubeproof.impl.control_plane.cluster import Cluster
@@ -31,7 +31,7 @@ from kubeproof.impl.store.mvcc import Store
 from kubeproof.impl.store.records import Event, EventType, KeyValue, is_tombstone
 from kubeproof.impl.store.requests import PutRequest, TxnRequest
 
-RULES = rules_with(CLOUD, FLAGS, BODIES, REFERENCE)
+RULES = select_rules_with(CLOUD, FLAGS, BODIES, REFERENCE)
 LAG_S = 60
 """No fault delays a cache for longer."""
 FRESH_S = 11
@@ -49,7 +49,7 @@ class Safety:
         self.history = History(cluster.options.begin_s, Cloud(), flags=flags, skew_s=TIMEOUT_S)
         self.checker = Checker(RULES)
         self.checked: set[str] = set()
-        self.violations: dict[str, Broken] = {}
+        self.violations: dict[str, PropertyViolated] = {}
         self.revision = 1
         self._cluster = cluster
         self._decoder = Decoder()
@@ -143,5 +143,7 @@ class Safety:
             if finding:
                 self.checked.add(find_printed_id(id_))
             elif is_violated(finding):
-                broken = Broken(find_printed_id(id_), describe(finding, write), request=write.request if write else None)
+                broken = PropertyViolated(
+                    find_printed_id(id_), describe(finding, write), request=write.request if write else None
+                )
                 self.violations.setdefault(broken.property, broken)

@@ -13,21 +13,21 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from math import inf
 
-from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, simulated
+from kubeproof.conformance.run.simulation import Outcome, run_simulation
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
-from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, Broken
+from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import NOT_GUARANTEED
-from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
-from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, plan_from, plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import find_convergence_problems
+from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, make_cluster_plan, read_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
 from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
@@ -50,7 +50,7 @@ FAULTS_S = 60
 """The time in which the cluster starts, and that in which faults happen."""
 CONVERGED_WITHIN_S = 180
 """The time after the last fault within which a cluster must converge."""
-REST_S = 4
+STABLE_S = 4
 """A cluster has converged when everything has been as specified for this long."""
 STEP_S = 2
 RECORDED = "kube-controller-manager"
@@ -76,22 +76,22 @@ def simulate(
     limits: Limits | None = None,
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
-    plan = plan_of(masters, nodes, seed, faults, topology, bug, workload, release=release)
+    plan = make_cluster_plan(masters, nodes, seed, faults, topology, bug, workload, release=release)
     parameters = SimulationDetails(**plan._asdict() | {"release": plan.release.label})
-    return simulated("cluster", parameters, partial(run_into, plan), out, limits)
+    return run_simulation("cluster", parameters, partial(run_into, plan), out, limits)
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
     """Return a function that repeats the run with these options, or None for another simulator's. Raises InvalidInput."""
     if options.get("simulation") != "cluster":
         return None
-    plan = plan_from(options)
+    plan = read_cluster_plan(options)
     return repetition.remake(plan, options) if repetition.has_clients(options) else partial(run_into, plan)
 
 
 def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
     """Run a plan and write its Run."""
-    with without_collector():
+    with pause_collector():
         return _Simulation(plan, limits, file).run()
 
 
@@ -99,7 +99,7 @@ class _Simulation:
     def __init__(self, plan: Plan, limits: Limits, file: LineSink | None) -> None:
         self._limits = limits
         self._world = World(plan.seed)
-        self._recording = Recording(self._world, plan.options(), file)
+        self._recording = Recording(self._world, plan.to_options(), file)
         workloads = {name: WORKLOADS[name] for name in plan.workload}
         flags = Flags(**{name: value for workload in workloads.values() for name, value in workload.flags.items()})
         is_external = plan.topology == "external"
@@ -117,7 +117,7 @@ class _Simulation:
             if component.lease == RECORDED:
                 self._recording.watch(component)
         self._recording.proposed = self._safety.take_proposal
-        self._recording.judge_answer = self._judge_answer
+        self._recording.judge_answer = self._check_response
         self._asked: dict[str, int] = {}
         """When each simulated user got the last response before noticing a violation."""
         late = tuple(dict.fromkeys(name for workload in workloads.values() for name in workload.late)) or COLLECTIONS
@@ -131,15 +131,15 @@ class _Simulation:
     def run(self) -> Outcome:
         """Run all phases, and merge the verdicts of all checks."""
         try:
-            failure = self._phases()
-            checked = self._recording.judged(self._limits)
-        except Broken as broken:
-            return self._violated(broken, self._details() | judged_as((), [broken.property]))
+            failure = self._run_phases()
+            checked = self._recording.check_trace(self._limits)
+        except PropertyViolated as broken:
+            return self._report_violation(broken, self._collect_details() | record_verdicts((), [broken.property]))
         except LimitReached as limit:
-            return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
-        violations = [Broken(violation.property, violation.reason) for violation in checked.violations]
+            return Outcome(Verdict.UNKNOWN, None, str(limit), self._collect_details())
+        violations = [PropertyViolated(violation.property, violation.reason) for violation in checked.violations]
         if failure:
-            violations.append(Broken(CONVERGENCE, failure))
+            violations.append(PropertyViolated(CONVERGENCE, failure))
         violations += self._safety.violations.values()
         held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS]
         unknown = {name: checked.remark for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN}
@@ -148,31 +148,35 @@ class _Simulation:
         held.append(CONVERGENCE)
         lacking |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in held}
         held = [name for name in held if name not in NOT_GUARANTEED]
-        details = self._details() | judged_as(held, [violation.property for violation in violations], lacking)
+        details = self._collect_details() | record_verdicts(held, [violation.property for violation in violations], lacking)
         if violations:
-            return self._violated(violations[0], details, checked.violations[0].evidence if checked.violations else ())
+            return self._report_violation(violations[0], details, checked.violations[0].evidence if checked.violations else ())
         return Outcome(Verdict.UNKNOWN, None, checked.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
 
-    def _violated(self, broken: Broken, details: SimulationDetails, log_evidence: Sequence[Evidence] = ()) -> Outcome:
+    def _report_violation(
+        self, broken: PropertyViolated, details: SimulationDetails, log_evidence: Sequence[Evidence] = ()
+    ) -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
-        lines = self._recording.lines()
+        lines = self._recording.get_lines()
         line = log_evidence[0].line if log_evidence else broken.line
         if broken.actor:
-            line = blame.last_line(lines, blame.by(broken.actor, self._asked.get(broken.actor, inf)))
-        line = line or blame.last_line(lines, blame.named_in(str(broken))) or len(lines)
+            line = blame.find_last_line(lines, blame.match_actor(broken.actor, self._asked.get(broken.actor, inf)))
+        line = line or blame.find_last_line(lines, blame.match_named_objects(str(broken))) or len(lines)
         at, sentence = blame.describe_event(lines, line)
         evidence = [(item.line, item.what) for item in log_evidence[1:]]
         evidence.append((None, sentence))
 
-        def of_run(run: str | None) -> RejectionDetails:
+        def attach_evidence(run: str | None) -> RejectionDetails:
             return RejectionDetails(evidence=[Evidence(run, number, what) for number, what in evidence])
 
-        return Outcome(Verdict.VIOLATED, broken.property, str(broken), details | SimulationDetails(line=line, at=at), of_run)
+        return Outcome(
+            Verdict.VIOLATED, broken.property, str(broken), details | SimulationDetails(line=line, at=at), attach_evidence
+        )
 
-    def _judge_answer(self, call: Call, response: Response) -> None:
+    def _check_response(self, call: Call, response: Response) -> None:
         for broken in self._safety.violations.values():
             if broken.request is call.request:
-                broken.line = len(self._recording.lines())
+                broken.line = len(self._recording.get_lines())
                 if broken.property in NEEDS:
                     raise broken
         if call.request.method == "GET":
@@ -181,38 +185,38 @@ class _Simulation:
         if call.sender in self._people and not self._people[call.sender].complaint:
             self._asked[call.sender] = self._world.now_ms
 
-    def _phases(self) -> str | None:
+    def _run_phases(self) -> str | None:
         """Run the simulation. Return why the cluster has not converged, or None if it has."""
         for name, people in self._people.items():
-            self._begin(name, people)
-        self._pass(START_S)
+            self._start_users(name, people)
+        self._run_for(START_S)
         self._faults.start()
-        self._pass(FAULTS_S)
+        self._run_for(FAULTS_S)
         for name, people in self._people.items():
             if people.complaint:
-                raise Broken(*people.complaint, name)
+                raise PropertyViolated(*people.complaint, name)
             people.is_calm = True
         self._faults.heal()
         self._recording.note("heal", "environment")
         stable_s = 0
         for _ in range(0, CONVERGED_WITHIN_S, STEP_S):
-            self._pass(STEP_S)
-            problem = next(problems(self._safety, self._cluster), None)
+            self._run_for(STEP_S)
+            problem = next(find_convergence_problems(self._safety, self._cluster), None)
             stable_s = 0 if problem else stable_s + STEP_S
-            self._recording.has_ended |= stable_s > REST_S
+            self._recording.has_ended |= stable_s > STABLE_S
             if self._recording.has_ended:
-                problem = next(problems(self._safety, self._cluster, all_rules()), None)
+                problem = next(find_convergence_problems(self._safety, self._cluster, load_all_rules()), None)
                 if problem is None:
                     return None
         return f"{CONVERGED_WITHIN_S} s after the last fault {problem}"
 
-    def _begin(self, name: str, people: People) -> None:
+    def _start_users(self, name: str, people: People) -> None:
         """Start simulated users, who can reach all API servers."""
         cluster = self._cluster
         servers = [server.name for server in cluster.servers]
         Component(name, Machine(self._world, "office"), cluster.connections, servers, lambda *_: people).start()
 
-    def _pass(self, seconds: int) -> None:
+    def _run_for(self, seconds: int) -> None:
         for _ in range(seconds):
             self._world.run(self._world.now_ms + 1000)
             self._limits.check()
@@ -222,7 +226,7 @@ class _Simulation:
                     self._world.run(self._world.now_ms + RESPONSE_MS)
                     raise broken
 
-    def _details(self) -> SimulationDetails:
+    def _collect_details(self) -> SimulationDetails:
         return SimulationDetails(
             requests=self._recording.requests,
             revision=self._safety.revision,

@@ -39,7 +39,7 @@ class Streams:
         key = component.connection, message.sender, message.number
         base = {"stream": f"{message.sender}/{resource}/{component.name}", "t": micro_timestamp(component.machine.wall)}
         if key not in self._watches and "sendInitialEvents" not in request.query:
-            self._begin(key, base, request.query["resourceVersion"])
+            self._start_watch(key, base, request.query["resourceVersion"])
         for event in message.events:
             if key in self._watches:
                 self._write({"kind": "EVENT", **base, "watch": self._watches[key], "type": event.type, "object": event.object})
@@ -49,10 +49,10 @@ class Streams:
                 items = [initial.object for initial in self._initial.pop(key, [])]
                 version = metadata["resourceVersion"]
                 self._write({"kind": "LIST", **base, "param_resourceVersion": "", "resourceVersion": version, "items": items})
-                self._begin(key, base, version)
+                self._start_watch(key, base, version)
             else:
                 self._initial.setdefault(key, []).append(event)
 
-    def _begin(self, key: Hashable, base: dict[str, Any], version: str) -> None:
+    def _start_watch(self, key: Hashable, base: dict[str, Any], version: str) -> None:
         self._watches[key] = len(self._watches) + 1
         self._write({"kind": "WATCH", **base, "watch": self._watches[key], "resourceVersion": version})

@@ -129,7 +129,7 @@ class ClientComponent:
     def lease(self) -> int:
         return self.number + 1
 
-    def context(self, position: int) -> int:
+    def compute_context(self, position: int) -> int:
         """Return the id of this client's keepalive at a position. It is unique among all clients."""
         return self.number * self.keepalives + position + 1
 
@@ -150,7 +150,7 @@ class ClientComponent:
     def step(self, state: Client, event: Event) -> Step | None:
         """Apply an event or the passing of a tick."""
         if event == TICK:
-            return Step(self._older(state))
+            return Step(self._pass_tick(state))
         if event.name == KEEP_ALIVE and len(state.keepalives) >= self.keepalives:
             return Step(state, beyond=KEEPALIVES)
         if event == STOP:
@@ -160,12 +160,12 @@ class ClientComponent:
             return Step(state, (Message(self.resource, Write(state.token), synchronous=True),))
         assert isinstance(event.argument, int)
         if event.name == KEEP_ALIVE:
-            request = Ask(self.context(len(state.keepalives)), LeaseKeepAliveRequest(self.lease))
+            request = Ask(self.compute_context(len(state.keepalives)), LeaseKeepAliveRequest(self.lease))
             after = state._replace(keepalives=(*state.keepalives, Keepalive()))
             return Step(after, (Message(event.argument, request, synchronous=True),))
-        return Step(state, (Message(event.argument, Want(self._wanted(event.name)), synchronous=True),))
+        return Step(state, (Message(event.argument, Want(self._build_request(event.name)), synchronous=True),))
 
-    def _wanted(self, name: str) -> Request:
+    def _build_request(self, name: str) -> Request:
         if name == GRANT:
             return LeaseGrantRequest(self.ttl, self.lease)
         if name == REVOKE:
@@ -185,33 +185,36 @@ class ClientComponent:
             case Ensured(context):
                 was_granted = state.since_granted is not None
                 was_revoked = state.end is not End.LIVES
-                return Step(self._with(state, context, Keepalive(Result.WAITING, 0, was_granted, was_revoked)))
+                return Step(self._replace_keepalive(state, context, Keepalive(Result.WAITING, 0, was_granted, was_revoked)))
             case Answered(context, result):
-                return self._answered(state, context, result)
+                return self._record_result(state, context, result)
 
-    def _answered(self, state: Client, context: int, result: Result) -> Step:
+    def _record_result(self, state: Client, context: int, result: Result) -> Step:
         """Record a keepalive's result. Only a renewed lease has a time to live, counted from the leader's confirmation."""
-        keepalive = state.keepalives[self._place(context)]
+        keepalive = state.keepalives[self._find_position(context)]
         if result is Result.NOT_PRIMARY:
-            return Step(self._with(state, context, Keepalive(result)), labels=(labels.NOT_PRIMARY,))
+            return Step(self._replace_keepalive(state, context, Keepalive(result)), labels=(labels.NOT_PRIMARY,))
         if result is Result.RENEWED:
-            return Step(self._with(state, context, keepalive._replace(result=result)), labels=(labels.RENEWED,))
-        return Step(self._with(state, context, keepalive._replace(result=result, since_ensured=None)), labels=(labels.NOT_FOUND,))
+            return Step(self._replace_keepalive(state, context, keepalive._replace(result=result)), labels=(labels.RENEWED,))
+        return Step(
+            self._replace_keepalive(state, context, keepalive._replace(result=result, since_ensured=None)),
+            labels=(labels.NOT_FOUND,),
+        )
 
-    def _with(self, state: Client, context: int, keepalive: Keepalive) -> Client:
-        position = self._place(context)
+    def _replace_keepalive(self, state: Client, context: int, keepalive: Keepalive) -> Client:
+        position = self._find_position(context)
         return state._replace(keepalives=(*state.keepalives[:position], keepalive, *state.keepalives[position + 1 :]))
 
-    def _place(self, context: int) -> int:
-        return context - self.context(0)
+    def _find_position(self, context: int) -> int:
+        return context - self.compute_context(0)
 
-    def _older(self, state: Client) -> Client:
+    def _pass_tick(self, state: Client) -> Client:
         return state._replace(
-            since_granted=self._aged(state.since_granted),
+            since_granted=self._increase_age(state.since_granted),
             keepalives=tuple(
-                keepalive._replace(since_ensured=self._aged(keepalive.since_ensured)) for keepalive in state.keepalives
+                keepalive._replace(since_ensured=self._increase_age(keepalive.since_ensured)) for keepalive in state.keepalives
             ),
         )
 
-    def _aged(self, ticks: int | None) -> int | None:
+    def _increase_age(self, ticks: int | None) -> int | None:
         return None if ticks is None else min(ticks + 1, self.ticks_max)

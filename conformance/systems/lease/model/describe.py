@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.lease.model.log import (
     Proposal,
     Revoked,
 )
-from kubeproof.conformance.systems.lease.model.member import Member, leads
+from kubeproof.conformance.systems.lease.model.member import Member, is_leader
 from kubeproof.impl.etcd.leases import EXPIRY
 from kubeproof.impl.store.requests import (
     LeaseCheckpointRequest,
@@ -40,29 +40,29 @@ def describe(value: object) -> str:
     """Describe a local state or a message in one line."""
     match value:
         case Member():
-            return ", ".join(_member(value))
+            return ", ".join(_describe_member(value))
         case Log(entries):
-            return ", ".join(map(_entry, entries)) or "nothing"
+            return ", ".join(map(_describe_entry, entries)) or "nothing"
         case Client():
-            return ", ".join(_client(value))
+            return ", ".join(_describe_client(value))
         case Resource(fence):
             return f"written with token {fence.highest_token}" + (", then written by a former owner" if value.disordered else "")
         case Proposal(_, term, request):
-            return f"{_request(request)}, to be appended in {f'term {term}' if term else 'any term'}"
+            return f"{_describe_request(request)}, to be appended in {f'term {term}' if term else 'any term'}"
         case Appended(entry):
-            return _entry(entry)
+            return _describe_entry(entry)
         case Confirm(_, term, context):
-            return f"confirm the leader of term {term} ({_context(context)})"
+            return f"confirm the leader of term {term} ({_describe_context(context)})"
         case Confirmation(context, read_index):
-            return f"leader confirmed, read index {read_index} ({_context(context)})"
+            return f"leader confirmed, read index {read_index} ({_describe_context(context)})"
         case Ask(context):
-            return f"keep alive ({_context(context)})"
+            return f"keep alive ({_describe_context(context)})"
         case Want(request):
-            return _request(request)
+            return _describe_request(request)
         case Ensured(context):
-            return f"the leader is confirmed ({_context(context)})"
+            return f"the leader is confirmed ({_describe_context(context)})"
         case Answered(context, result):
-            return f"{result.value} ({_context(context)})"
+            return f"{result.value} ({_describe_context(context)})"
         case Elected(term):
             return f"elected in term {term}"
         case Revoked(as_expired):
@@ -74,8 +74,8 @@ def describe(value: object) -> str:
     raise TypeError(f"expected a local state or a message, got {value!r}")
 
 
-def _member(state: Member) -> Iterator[str]:
-    if not leads(state):
+def _describe_member(state: Member) -> Iterator[str]:
+    if not is_leader(state):
         yield "follower"
     else:
         yield f"{'primary' if state.server.is_primary else 'leader'} of term {state.leases.term}"
@@ -84,12 +84,12 @@ def _member(state: Member) -> Iterator[str]:
         left = "" if lease.expires_in_ms is None else f" for {lease.expires_in_ms // 1000} s"
         yield f"lease {lease.id}{left}" + (f", checkpoint {lease.remaining_ttl} s" if lease.remaining_ttl else "")
     for context, waiting in state.leases.waiting:
-        yield f"{_context(context)} waits ({waiting.stage.value})"
+        yield f"{_describe_context(context)} waits ({waiting.stage.value})"
     for confirmation in state.confirmations:
-        yield f"confirmed for {_context(confirmation.context)}"
+        yield f"confirmed for {_describe_context(confirmation.context)}"
 
 
-def _client(state: Client) -> Iterator[str]:
+def _describe_client(state: Client) -> Iterator[str]:
     if state.since_granted is None:
         yield "no lease"
     else:
@@ -101,11 +101,11 @@ def _client(state: Client) -> Iterator[str]:
         yield f"{'works' if state.works else 'has stopped'} with token {state.token}"
 
 
-def _entry(entry: Entry) -> str:
-    return f"{'empty' if entry.request is None else _request(entry.request)} in term {entry.term}"
+def _describe_entry(entry: Entry) -> str:
+    return f"{'empty' if entry.request is None else _describe_request(entry.request)} in term {entry.term}"
 
 
-def _request(request: Request) -> str:
+def _describe_request(request: Request) -> str:
     match request:
         case LeaseGrantRequest(_, id_):
             return f"grant {id_}"
@@ -116,5 +116,5 @@ def _request(request: Request) -> str:
     return "lock"
 
 
-def _context(context: int) -> str:
+def _describe_context(context: int) -> str:
     return "expiry" if context == EXPIRY else f"keepalive {context}"

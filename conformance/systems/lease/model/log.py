@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Message, Step
 from kubeproof.conformance.systems.lease.model import labels
-from kubeproof.conformance.systems.store.model.history import History, history
+from kubeproof.conformance.systems.store.model.history import History, compute_history
 from kubeproof.impl.etcd.leases import NO_TERM
 from kubeproof.impl.store.requests import (
     LeaseCheckpointRequest,
@@ -167,22 +167,22 @@ class Log(NamedTuple):
     unexpired: bool = False
 
 
-def history_of(entries: Sequence[Entry]) -> History:
+def compute_log_history(entries: Sequence[Entry]) -> History:
     """Return the store's history that the entries produce, computed independently of the members."""
-    return history(tuple(entry.request for entry in entries if entry.request is not None))
+    return compute_history(tuple(entry.request for entry in entries if entry.request is not None))
 
 
-def granted_by(entries: Sequence[Entry]) -> frozenset[int]:
+def find_granted(entries: Sequence[Entry]) -> frozenset[int]:
     """Return the leases that the entries grant."""
     return frozenset(entry.request.id for entry in entries if isinstance(entry.request, LeaseGrantRequest))
 
 
-def revoked_by(entries: Sequence[Entry]) -> frozenset[int]:
+def find_revoked(entries: Sequence[Entry]) -> frozenset[int]:
     """Return the leases that the entries revoke. No lease is granted again."""
     return frozenset(entry.request.id for entry in entries if isinstance(entry.request, LeaseRevokeRequest))
 
 
-def lease_of_lock(request: TxnRequest) -> int:
+def get_lock_lease(request: TxnRequest) -> int:
     """Return the lease with which a transaction acquires the lock."""
     (put,) = request.success
     assert isinstance(put, PutRequest)
@@ -213,13 +213,13 @@ class LogComponent:
             case Confirm(member, term, context):
                 if term != state.term:
                     return None
-                return Step(state, (Message(member, self._confirmation(state, context), synchronous=True),))
+                return Step(state, (Message(member, self._build_confirmation(state, context), synchronous=True),))
         return self._append(state, body)
 
-    def _confirmation(self, state: Log, context: int) -> Confirmation:
-        checkpoints = tuple((id_, left) for id_, _, left in history_of(state.entries).leases if left)
-        granted = granted_by(state.entries)
-        revoked = revoked_by(state.entries)
+    def _build_confirmation(self, state: Log, context: int) -> Confirmation:
+        checkpoints = tuple((id_, left) for id_, _, left in compute_log_history(state.entries).leases if left)
+        granted = find_granted(state.entries)
+        revoked = find_revoked(state.entries)
         return Confirmation(context, len(state.entries), state.term, granted, revoked, checkpoints)
 
     def _append(self, state: Log, proposal: Proposal) -> Step | None:
@@ -227,28 +227,28 @@ class LogComponent:
         if proposal.term not in (NO_TERM, state.term):
             return Step(state, labels=(labels.LOST,))
         entries = (*state.entries, Entry(state.term, proposal.request))
-        if isinstance(proposal.request, TxnRequest) and history_of(entries) == history_of(state.entries):
+        if isinstance(proposal.request, TxnRequest) and compute_log_history(entries) == compute_log_history(state.entries):
             return None
         found = proposal.found
         is_premature = found is not None and (found.term != state.term or found.remaining > 0)
         after = state._replace(entries=entries, unexpired=state.unexpired or is_premature)
-        return Step(after, tuple(self._notices(state, proposal, after)), (_label(proposal),))
+        return Step(after, tuple(self._notify_clients(state, proposal, after)), (_label_proposal(proposal),))
 
-    def _notices(self, before: Log, proposal: Proposal, after: Log) -> Iterator[Message]:
+    def _notify_clients(self, before: Log, proposal: Proposal, after: Log) -> Iterator[Message]:
         match proposal.request:
             case LeaseGrantRequest(_, id_):
-                yield self._notice(id_, Granted())
-            case LeaseRevokeRequest(id_) if id_ not in revoked_by(before.entries):
-                yield self._notice(id_, Revoked(proposal.found is not None))
+                yield self._build_notice(id_, Granted())
+            case LeaseRevokeRequest(id_) if id_ not in find_revoked(before.entries):
+                yield self._build_notice(id_, Revoked(proposal.found is not None))
             case TxnRequest() as lock:
-                lease = lease_of_lock(lock)
-                yield self._notice(lease, Locked(lease, history_of(after.entries).revision))
+                lease = get_lock_lease(lock)
+                yield self._build_notice(lease, Locked(lease, compute_log_history(after.entries).revision))
 
-    def _notice(self, lease: int, what: Granted | Revoked | Locked) -> Message:
+    def _build_notice(self, lease: int, what: Granted | Revoked | Locked) -> Message:
         return Message(self.first_client + lease - 1, what, synchronous=True)
 
 
-def _label(proposal: Proposal) -> str:
+def _label_proposal(proposal: Proposal) -> str:
     match proposal.request:
         case LeaseGrantRequest():
             return labels.GRANTED

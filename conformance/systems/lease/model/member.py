@@ -63,7 +63,7 @@ CRASH = Event("crash", costs=CRASHES)
 CLOCK = "clock"
 
 
-def clock(advance: int) -> Event:
+def make_clock_event(advance: int) -> Event:
     """Return a member's part of a tick, in which its clock advances by `advance`."""
     return Event(f"{CLOCK} {advance}", advance)
 
@@ -122,14 +122,14 @@ class MemberComponent:
 
     def events(self, state: Member) -> Iterator[Event]:
         """Yield the events that the member can cause by itself."""
-        if leads(state):
+        if is_leader(state):
             yield HEAR
             yield FIND
         else:
             yield CAMPAIGN
         yield APPLY if state.is_replayed else REPLAY
         confirmed = {confirmation.context for confirmation in state.confirmations}
-        for context in _asks(state.leases):
+        for context in _list_unconfirmed(state.leases):
             yield Event(CONFIRMED if context in confirmed else READ_INDEX, context)
         if self.crashes:
             yield from (COMMIT, CRASH)
@@ -153,8 +153,8 @@ class MemberComponent:
             case CRASH.name:
                 return self._crash(state)
         assert isinstance(event.argument, int)
-        if event == clock(event.argument):
-            return Step(state._replace(server=self.server(state).export(NOW_MS + event.argument * self.tick_ms)))
+        if event == make_clock_event(event.argument):
+            return Step(state._replace(server=self.restore_server(state).export(NOW_MS + event.argument * self.tick_ms)))
         if event.name == READ_INDEX:
             return self._call_log(state, Confirm(self.number, state.leases.term, event.argument))
         return self._resume(state, event.argument)
@@ -171,22 +171,22 @@ class MemberComponent:
                 state = state._replace(entries=(*state.entries, entry), is_late=state.is_late or late)
                 return self._apply(state, entry, labels.APPLIED)
             case Confirmation(context):
-                ensured = () if context == EXPIRY else (self._ensured(context),)
+                ensured = () if context == EXPIRY else (self._build_confirmation_notice(context),)
                 confirmations = tuple(sorted((*state.confirmations, body), key=lambda confirmation: confirmation.context))
                 return Step(state._replace(confirmations=confirmations), ensured, (labels.CONFIRMED,))
-            case Ask() if leads(state):
-                ensured = (self._ensured(body.context),) if self.bugs.stale_leader_renews else ()
+            case Ask() if is_leader(state):
+                ensured = (self._build_confirmation_notice(body.context),) if self.bugs.stale_leader_renews else ()
                 step = self._act(state, lambda _, leases: leases.ask(body.context, body.request, NOW_MS))
                 return step._replace(sends=(*ensured, *step.sends))
-            case Want(request) if leads(state):
+            case Want(request) if is_leader(state):
                 return self._call_log(state, Proposal(self.number, state.leases.term, request))
         return None
 
-    def server(self, state: Member) -> Server:
+    def restore_server(self, state: Member) -> Server:
         """Return a live server with this state."""
         return Server.restore(self.options, state.server, NOW_MS)
 
-    def remaining(self, state: Member, id_: int) -> int:
+    def get_remaining_ticks(self, state: Member, id_: int) -> int:
         """Return the remaining time of a lease at a primary, in ticks."""
         lease = state.lease(id_)
         assert lease is not None
@@ -200,38 +200,38 @@ class MemberComponent:
 
     def _act(self, state: Member, act: Act, *step_labels: str) -> Step:
         """Call the member's server or leases, and send the resulting messages."""
-        server = self.server(state)
+        server = self.restore_server(state)
         leases = Leases(server, self.bugs, state.leases)
         outputs = act(server, leases)
         after = state._replace(server=server.export(NOW_MS), leases=leases.export())
-        pending = {*_asks(after.leases), *(context for context, _ in after.leases.waiting)}
+        pending = {*_list_unconfirmed(after.leases), *(context for context, _ in after.leases.waiting)}
         after = after._replace(
             confirmations=tuple(confirmation for confirmation in after.confirmations if confirmation.context in pending)
         )
-        return Step(after, tuple(self._messages(state, outputs)), step_labels)
+        return Step(after, tuple(self._convert_outputs(state, outputs)), step_labels)
 
-    def _messages(self, before: Member, outputs: list[Output]) -> Iterator[Message]:
+    def _convert_outputs(self, before: Member, outputs: list[Output]) -> Iterator[Message]:
         for output in outputs:
             match output:
                 case Propose(request, term):
-                    found = self._found(before, request.id) if isinstance(request, LeaseRevokeRequest) else None
+                    found = self._explain_expiry(before, request.id) if isinstance(request, LeaseRevokeRequest) else None
                     yield Message(self.log, Proposal(self.number, term, request, found), synchronous=True)
                 case Answer(context, answer):
                     assert isinstance(answer, LeaseKeepAliveResponse)
-                    yield self._answered(context, Result.RENEWED if answer.ttl else Result.NOT_FOUND)
+                    yield self._build_response(context, Result.RENEWED if answer.ttl else Result.NOT_FOUND)
                 case NotPrimary(context):
-                    yield self._answered(context, Result.NOT_PRIMARY)
+                    yield self._build_response(context, Result.NOT_PRIMARY)
                 case ReadIndex():
                     pass  # READ_INDEX is an event of its own while the request is pending
 
-    def _found(self, state: Member, lease: int) -> Found:
+    def _explain_expiry(self, state: Member, lease: int) -> Found:
         confirmed = not self.bugs.stale_leader_revokes
-        return Found(state.leases.term, self.remaining(state, lease), confirmed)
+        return Found(state.leases.term, self.get_remaining_ticks(state, lease), confirmed)
 
-    def _answered(self, context: int, result: Result) -> Message:
+    def _build_response(self, context: int, result: Result) -> Message:
         return Message(self.client_of(context), Answered(context, result), synchronous=True)
 
-    def _ensured(self, context: int) -> Message:
+    def _build_confirmation_notice(self, context: int) -> Message:
         return Message(self.client_of(context), Ensured(context), synchronous=True)
 
     def _apply(self, state: Member, entry: Entry, label: str) -> Step:
@@ -259,7 +259,7 @@ class MemberComponent:
         return self._act(state, lambda _, leases: leases.confirmed(context, confirmation.read_index, NOW_MS))
 
     def _commit(self, state: Member) -> Step | None:
-        server = self.server(state)
+        server = self.restore_server(state)
         server.backend.commit()
         after = server.export(NOW_MS)
         return None if after == state.server else Step(state._replace(server=after), labels=(labels.COMMITTED,))
@@ -271,12 +271,12 @@ class MemberComponent:
         return Step(after, labels=(labels.CRASHED,))
 
 
-def leads(state: Member) -> bool:
+def is_leader(state: Member) -> bool:
     """Return whether the member considers itself the leader of a term."""
     return state.leases.term != NO_TERM
 
 
-def _asks(leases: LeasesState) -> list[int]:
+def _list_unconfirmed(leases: LeasesState) -> list[int]:
     """Return the contexts that wait for a quorum to confirm the leader."""
     waiting = [context for context, request in leases.waiting if request.stage is Stage.LEADERSHIP]
     return [EXPIRY, *waiting] if leases.is_confirming else waiting

@@ -47,7 +47,7 @@ from kubeproof.conformance.systems.lease.model.log import (
     Proposal,
     Revoked,
 )
-from kubeproof.conformance.systems.lease.model.member import CRASHES, TERMS, Member, MemberComponent, clock
+from kubeproof.conformance.systems.lease.model.member import CRASHES, TERMS, Member, MemberComponent, make_clock_event
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.store import Options
 from kubeproof.impl.store.lessor import CHECKPOINT_INTERVAL_MS
@@ -149,7 +149,7 @@ def model(
     tick_ms = CHECKPOINT_INTERVAL_MS if checkpoints else SECOND_MS
     ttl_s = ttl * tick_ms // 1000
     options = Options(min_lease_ttl=1, election_timeout_ms=0)
-    injected = _bugs(bugs)
+    injected = _inject_bugs(bugs)
     first_client = members + 1
     resource = first_client + clients if lock else None
     is_omitted = {
@@ -160,11 +160,11 @@ def model(
         "one_living_owner": not lock,
         "no_write_of_a_former_owner": not lock,
     }
-    invariants = properties.always(properties.Lives(ttl, clock_ratio))
+    invariants = properties.define_invariants(properties.MinimumLifetime(ttl, clock_ratio))
     names = [*(f"member {number}" for number in range(members)), "log", *(f"client {number}" for number in range(clients))]
     if lock:
         names.append("resource")
-    label_groups: Iterator[tuple[str, ...]] = _wanted(
+    label_groups: Iterator[tuple[str, ...]] = _select(
         (labels.ALWAYS, True),
         (labels.OF_TERMS, members > 1 and terms > 1),
         (labels.OF_KEEPALIVES, keepalives),
@@ -178,7 +178,13 @@ def model(
         LeaseSystem(
             tuple(
                 MemberComponent(
-                    options, injected, number, members, partial(client_of, first_client, keepalives), tick_ms, crashes > 0
+                    options,
+                    injected,
+                    number,
+                    members,
+                    partial(find_keepalive_sender, first_client, keepalives),
+                    tick_ms,
+                    crashes > 0,
                 )
                 for number in range(members)
             ),
@@ -200,10 +206,10 @@ def model(
             KEEPALIVES: keepalives * clients,
             REVOCATIONS: revocations,
         },
-        joint_events=tuple(_time_passes(members, clients, range(0 if slow_clocks else 1, clock_ratio + 1), lock=lock)),
+        joint_events=tuple(_generate_ticks(members, clients, range(0 if slow_clocks else 1, clock_ratio + 1), lock=lock)),
         always=tuple(invariant for id_, invariant in invariants.items() if not is_omitted.get(id_)),
         sometimes=tuple(
-            _wanted(
+            _select(
                 (properties.AN_EXPIRY, True),
                 (properties.A_RENEWAL, keepalives),
                 (properties.NOTHING_FOUND, keepalives),
@@ -220,12 +226,12 @@ def model(
     )
 
 
-def client_of(first_client: int, keepalives: int, context: int) -> int:
+def find_keepalive_sender(first_client: int, keepalives: int, context: int) -> int:
     """Return the component of the client that sent a keepalive."""
     return first_client + (context - 1) // keepalives
 
 
-def _time_passes(members: int, clients: int, advances: range, *, lock: bool) -> Iterator[JointEvent]:
+def _generate_ticks(members: int, clients: int, advances: range, *, lock: bool) -> Iterator[JointEvent]:
     """Yield the joint events in which each member's clock advances by one of `advances`."""
     # None stands for a component without a clock: the log, and the resource.
     rest = [None, *(client.TICK for _ in range(clients))]
@@ -233,13 +239,13 @@ def _time_passes(members: int, clients: int, advances: range, *, lock: bool) -> 
         rest.append(None)
     for amounts in product(advances, repeat=members):
         name = "tick" if len(advances) == 1 else f"tick ({', '.join(map(str, amounts))})"
-        yield JointEvent(name, (*map(clock, amounts), *rest), properties.TICKS)
+        yield JointEvent(name, (*map(make_clock_event, amounts), *rest), properties.TICKS)
 
 
-def _wanted(*choices: tuple[T, object]) -> Iterator[T]:
+def _select(*choices: tuple[T, object]) -> Iterator[T]:
     return (choice for choice, wanted in choices if wanted)
 
 
-def _bugs(names: Collection[str]) -> Bugs:
+def _inject_bugs(names: Collection[str]) -> Bugs:
     require_known("bugs", names, KNOWN_BUGS)
     return Bugs(**dict.fromkeys(names, True))

@@ -20,28 +20,28 @@ from functools import partial
 from kubeproof.conformance.explore.system import Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Once
+from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.systems.lease.model import LeaseSystem
 from kubeproof.conformance.systems.lease.model.client import Client
 from kubeproof.conformance.systems.lease.model.log import Log, Proposal
 from kubeproof.conformance.systems.lease.model.member import TERMS, Member
 from kubeproof.conformance.systems.lease.refinement.steps import (
-    Proposes,
-    advance_of,
-    calls_of_client,
-    calls_of_log,
-    calls_of_member,
+    ProposedAction,
+    derive_client_actions,
+    derive_log_actions,
+    derive_member_actions,
     is_lost,
+    parse_advance,
 )
 from kubeproof.conformance.systems.lease.refinement.views import (
-    NOTHING_TOLD,
-    Seen,
-    Told,
+    NO_SENDER_STATE,
+    MemberView,
+    SenderState,
     Views,
-    facts,
-    facts_for_log,
-    facts_of_primary,
-    remembered,
+    derive_append_facts,
+    derive_facts,
+    derive_knowledge,
+    derive_primary_facts,
     set_false,
 )
 from kubeproof.models import lease as spec
@@ -54,7 +54,7 @@ NO_FACTS: Facts = frozenset()
 # ---- time
 
 
-def _time_of_members(action: Action) -> Action:
+def _restrict_to_member(action: Action) -> Action:
     """Return the part of the action `time_passes` that advances one member's clock."""
     own = Variable("m", spec.Member)
     part = Action(action.name, (own, *action.parameters), action.says)
@@ -63,7 +63,7 @@ def _time_of_members(action: Action) -> Action:
     return part
 
 
-def _time_of_clients(action: Action) -> Action:
+def _restrict_to_clients(action: Action) -> Action:
     """Return the part of the action `time_passes` that concerns clients: the time since every past moment increases."""
     part = Action("real_time_passes", action.parameters, action.says)
     part.updates = {symbol: update for symbol, update in action.updates.items() if symbol is not spec.remaining}
@@ -71,7 +71,7 @@ def _time_of_clients(action: Action) -> Action:
 
 
 TIME_PASSES = spec.lease.actions["time_passes"]
-PARTS = {"time_passes": _time_of_members(TIME_PASSES), "real_time_passes": _time_of_clients(TIME_PASSES)}
+PARTS = {"time_passes": _restrict_to_member(TIME_PASSES), "real_time_passes": _restrict_to_clients(TIME_PASSES)}
 BY_COMPONENT = replace(spec.lease, actions=spec.lease.actions | PARTS)
 """The specification with a separate action of time passing for each component.
 
@@ -81,17 +81,19 @@ These have no guards, and their updates are independent.
 # ---- the world
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, LeaseSystem) else ["other systems than lease"]
 
 
-def world(model: Model, system: LeaseSystem) -> World:
+def build_world(model: Model, system: LeaseSystem) -> World:
     """Build the universes and constants. The terms include one that is never reached, and durations are in ticks."""
     leases = [client.lease for client in system.clients]
-    keepalives = {client.context(position): client.lease for client in system.clients for position in range(client.keepalives)}
+    keepalives = {
+        client.compute_context(position): client.lease for client in system.clients for position in range(client.keepalives)
+    }
     parts = [joint.parts[: len(system.members)] for joint in model.joint_events]
-    passages = [tuple(advance_of(part.name) for part in clocks if part is not None) for clocks in parts]
+    passages = [tuple(parse_advance(part.name) for part in clocks if part is not None) for clocks in parts]
     return World(
         universes={
             spec.Member: range(len(system.members)),
@@ -115,9 +117,9 @@ def world(model: Model, system: LeaseSystem) -> World:
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate the steps of members, the log and clients. The resource has no counterpart in the specification."""
     assert isinstance(model.system, LeaseSystem)
-    common = world(model, model.system)
+    common = build_world(model, model.system)
     mapped = Map(common, model.system)
-    first = [First(mapped.known(component, state), NO_FACTS) for component, state in enumerate(model.system.initial())]
+    first = [First(mapped.map_state(component, state), NO_FACTS) for component, state in enumerate(model.system.initial())]
     return Reading(common, first, list(taken), mapped.abstract)
 
 
@@ -133,57 +135,59 @@ class Map:
         lease_of = {a: x for (a,), x in world.values[spec.lease_of].items()}
         members, terms, leases = (world.universes[sort] for sort in (spec.Member, spec.Term, spec.Lease))
         self.views = Views(members, terms, leases, lease_of, system.members[0].tick_ms)
-        self._seen = Once(self.views.seen)
-        self._remembered = Once(remembered)
-        self._log = Once(self.views.log)
-        self._clients = [Once(partial(self.views.client, client)) for client in system.clients]
-        self._members: dict[tuple[int, Seen], Known] = {}
-        self._told: dict[tuple[Known, Told, Facts], Known] = {}
+        self._seen = IdentityCache(self.views.view_member)
+        self._remembered = IdentityCache(derive_knowledge)
+        self._log = IdentityCache(self.views.map_log)
+        self._clients = [IdentityCache(partial(self.views.map_client, client)) for client in system.clients]
+        self._members: dict[tuple[int, MemberView], Known] = {}
+        self._told: dict[tuple[Known, SenderState, Facts], Known] = {}
         self._nothing = Known()
 
     def abstract(self, taken: Transition) -> Abstract:
         """Translate a step into the specification's terms."""
         component, before, trigger, step = taken
         cause = trigger.body if isinstance(trigger, Message) else trigger
-        sender_state, given = self._arrives(component, before, cause)
-        claims = [fact for message in step.sends for fact in facts(message.to, message.body)]
+        sender_state, given = self._map_cause(component, before, cause)
+        claims = [fact for message in step.sends for fact in derive_facts(message.to, message.body)]
         if isinstance(before, Member) and not before.is_late:
-            claims += (fact for message in step.sends for fact in facts_of_primary(message.body))
+            claims += (fact for message in step.sends for fact in derive_primary_facts(message.body))
         return Abstract(
-            self._with(self.known(component, before), sender_state, given),
+            self._merge_call(self.map_state(component, before), sender_state, given),
             given,
-            tuple([Call(name, tuple(arguments.items())) for name, arguments in self._calls(component, before, cause, step)]),
-            self.known(component, step.state),
-            self._counts_on(step.state).union(claims),
+            tuple(
+                [Call(name, tuple(arguments.items())) for name, arguments in self._derive_actions(component, before, cause, step)]
+            ),
+            self.map_state(component, step.state),
+            self._derive_knowledge(step.state).union(claims),
         )
 
-    def known(self, component: int, state: object) -> Known:
+    def map_state(self, component: int, state: object) -> Known:
         """Return what the state of a component determines in the specification."""
         if isinstance(state, Member):
             at = component, self._seen(state)
             if at not in self._members:
-                self._members[at] = self.views.member(*at)
+                self._members[at] = self.views.map_member(*at)
             return self._members[at]
         if isinstance(state, Log):
             return self._log(state)
         return self._clients[self.system.client(component).number](state) if isinstance(state, Client) else self._nothing
 
-    def _counts_on(self, state: object) -> Facts:
+    def _derive_knowledge(self, state: object) -> Facts:
         return self._remembered(state) if isinstance(state, Member) else NO_FACTS
 
-    def _arrives(self, component: int, before: object, cause: object) -> tuple[Told, Facts]:
+    def _map_cause(self, component: int, before: object, cause: object) -> tuple[SenderState, Facts]:
         """Return what a call conveys to its receiver: a part of the sender's state, and facts."""
         if isinstance(before, Log):
             if isinstance(cause, Proposal) and not is_lost(before, cause):
-                return self.views.told_to_log(cause), facts_for_log(before, cause)
-            return self.views.told_to_log(cause), NO_FACTS
-        given = self._counts_on(before).union(facts(component, cause))
-        return self.views.told_to_member(before, cause) if isinstance(before, Member) else NOTHING_TOLD, given
+                return self.views.map_call_to_log(cause), derive_append_facts(before, cause)
+            return self.views.map_call_to_log(cause), NO_FACTS
+        given = self._derive_knowledge(before).union(derive_facts(component, cause))
+        return self.views.map_call_to_member(before, cause) if isinstance(before, Member) else NO_SENDER_STATE, given
 
-    def _with(self, known: Known, sender_state: Told, given: Facts) -> Known:
+    def _merge_call(self, known: Known, sender_state: SenderState, given: Facts) -> Known:
         """Return what a component knows when it receives a call. The facts of the call override its own."""
         new = frozenset((relation, at) for relation, at in given if at in known.closed.get(relation, ()))
-        if sender_state == NOTHING_TOLD and not new:
+        if sender_state == NO_SENDER_STATE and not new:
             return known
         key = known, sender_state, new
         if key not in self._told:
@@ -197,15 +201,15 @@ class Map:
                 both.assign(function, at, value)
         return self._told[key]
 
-    def _calls(self, component: int, before: object, cause: object, step: Step) -> Iterator[Proposes]:
+    def _derive_actions(self, component: int, before: object, cause: object, step: Step) -> Iterator[ProposedAction]:
         if isinstance(before, Member):
             assert isinstance(step.state, Member)
             views = self._seen(before), self._seen(step.state)
-            yield from calls_of_member(component, before, cause, step, views, self.passages)
+            yield from derive_member_actions(component, before, cause, step, views, self.passages)
         elif isinstance(before, Log):
-            yield from calls_of_log(before, cause)
+            yield from derive_log_actions(before, cause)
         elif isinstance(before, Client):
-            yield from calls_of_client(self.system.client(component), before, cause, self.passages)
+            yield from derive_client_actions(self.system.client(component), before, cause, self.passages)
 
 
-LEASE = RefinementMap(BY_COMPONENT, leaves_out, read)
+LEASE = RefinementMap(BY_COMPONENT, list_unsupported, read)

@@ -22,23 +22,23 @@ from kubeproof.conformance.systems.lease.model.log import (
     Entry,
     Log,
     Proposal,
-    granted_by,
-    history_of,
-    lease_of_lock,
-    revoked_by,
+    compute_log_history,
+    find_granted,
+    find_revoked,
+    get_lock_lease,
 )
 from kubeproof.conformance.systems.lease.model.member import CLOCK, CRASH, REPLAY, Member
-from kubeproof.conformance.systems.lease.refinement.views import Seen
+from kubeproof.conformance.systems.lease.refinement.views import MemberView
 from kubeproof.impl.etcd.leases import EXPIRY, NO_TERM
 from kubeproof.impl.store.requests import LeaseCheckpointRequest, LeaseGrantRequest, LeaseRevokeRequest, TxnRequest
 
-Proposes = tuple[str, dict[str, Any]]
+ProposedAction = tuple[str, dict[str, Any]]
 """An action with its arguments."""
 Passage = tuple[int, ...]
 """The advance of each member's clock."""
 
 
-def advance_of(name: str) -> int:
+def parse_advance(name: str) -> int:
     """Return the clock's advance from the name of an event, such as "clock 2"."""
     return int(name.split()[-1])
 
@@ -46,9 +46,9 @@ def advance_of(name: str) -> int:
 # ---- members
 
 
-def calls_of_member(
-    m: int, before: Member, cause: object, step: Step, views: tuple[Seen, Seen], passages: Sequence[Passage]
-) -> Iterator[Proposes]:
+def derive_member_actions(
+    m: int, before: Member, cause: object, step: Step, views: tuple[MemberView, MemberView], passages: Sequence[Passage]
+) -> Iterator[ProposedAction]:
     """Yield the actions of a member's step. `views` has the views of the member before and after it."""
     after = step.state
     t = before.leases.term
@@ -58,23 +58,23 @@ def calls_of_member(
         case Deposed():
             yield "demote", {"m": m, "t": t}
         case Appended(entry):
-            yield from _applied(m, was, entry)
+            yield from _map_applied_entry(m, was, entry)
         case Confirmation(context) if context == EXPIRY:
             yield from (("propose_expired", {"m": m, "t": t, "x": x}) for x, left in was.remaining if left <= 0)
         case Confirmation(context):
             yield "ensure_leadership", {"m": m, "t": t, "a": context}
         case Event(REPLAY.name):
-            yield from _applied(m, was, before.entries[before.applied])
+            yield from _map_applied_entry(m, was, before.entries[before.applied])
         case Event(CRASH.name):
-            yield from _restarted(m, was, now)
+            yield from _map_restart(m, was, now)
         case Event(name) if name.startswith(CLOCK):
-            yield "time_passes", {"m": m, "p": next(p for p in passages if p[m] == advance_of(name))}
+            yield "time_passes", {"m": m, "p": next(p for p in passages if p[m] == parse_advance(name))}
     if after.server.is_primary and not before.server.is_primary and not after.is_late:
         yield "promote", {"m": m, "t": t}
-    yield from _answered(m, before, step)
+    yield from _map_responses(m, before, step)
 
 
-def _applied(m: int, was: Seen, entry: Entry) -> Iterator[Proposes]:
+def _map_applied_entry(m: int, was: MemberView, entry: Entry) -> Iterator[ProposedAction]:
     match entry.request:
         case LeaseGrantRequest(_, x) if x not in was.known:
             yield "apply_grant", {"m": m, "x": x}
@@ -82,7 +82,7 @@ def _applied(m: int, was: Seen, entry: Entry) -> Iterator[Proposes]:
             yield "apply_revoke", {"m": m, "x": x}
 
 
-def _restarted(m: int, was: Seen, now: Seen) -> Iterator[Proposes]:
+def _map_restart(m: int, was: MemberView, now: MemberView) -> Iterator[ProposedAction]:
     if was.term != NO_TERM:
         yield "demote", {"m": m, "t": was.term}
     for x in was.known:
@@ -92,7 +92,7 @@ def _restarted(m: int, was: Seen, now: Seen) -> Iterator[Proposes]:
                 yield "apply_grant", {"m": m, "x": x}
 
 
-def _answered(m: int, before: Member, step: Step) -> Iterator[Proposes]:
+def _map_responses(m: int, before: Member, step: Step) -> Iterator[ProposedAction]:
     """Yield the actions for responses to keepalives. One that had no confirmation needs it within this step."""
     for body in (message.body for message in step.sends):
         if isinstance(body, Answered) and body.result is not Result.NOT_PRIMARY:
@@ -110,39 +110,39 @@ def is_lost(state: Log, proposal: Proposal) -> bool:
     return proposal.term not in (NO_TERM, state.term)
 
 
-def calls_of_log(before: Log, cause: object) -> Iterator[Proposes]:
+def derive_log_actions(before: Log, cause: object) -> Iterator[ProposedAction]:
     """Yield the actions of the log's step. Only campaigns and proposals change the log."""
     if isinstance(cause, Campaign):
         yield "become_leader", {"m": cause.member, "t": before.term + 1}
     if isinstance(cause, Proposal) and not is_lost(before, cause):
-        yield from _appended(before, cause)
+        yield from _map_append(before, cause)
 
 
-def _appended(before: Log, proposal: Proposal) -> Iterator[Proposes]:
+def _map_append(before: Log, proposal: Proposal) -> Iterator[ProposedAction]:
     """Yield the actions for an appended entry. Granting a lease twice, or changing a revoked one, has no effect."""
     arguments = {"m": before.leader if proposal.term == NO_TERM else proposal.member, "t": before.term}
-    granted = granted_by(before.entries)
-    revoked = revoked_by(before.entries)
+    granted = find_granted(before.entries)
+    revoked = find_revoked(before.entries)
     match proposal.request:
         case LeaseGrantRequest(_, x) if x not in granted:
             yield "grant", {**arguments, "x": x}
         case LeaseRevokeRequest(x) if x in granted - revoked:
-            yield from _revoked(before, proposal, {**arguments, "x": x})
+            yield from _map_revocation(before, proposal, {**arguments, "x": x})
         case LeaseCheckpointRequest(checkpoints):
             for x, left in checkpoints:
                 if x not in revoked:
                     yield "checkpoint" if left else "clear_checkpoint", {**arguments, "x": x}
         case TxnRequest() as lock:
-            yield "take_lock", {"x": lease_of_lock(lock)}
+            yield "take_lock", {"x": get_lock_lease(lock)}
 
 
-def _revoked(before: Log, proposal: Proposal, arguments: dict[str, Any]) -> Iterator[Proposes]:
+def _map_revocation(before: Log, proposal: Proposal, arguments: dict[str, Any]) -> Iterator[ProposedAction]:
     """Yield the actions for a revocation, which also clears the lease's checkpoint.
 
     An expired lease was proposed when its leader was confirmed. If that member is still leader, it proposes it again.
     """
     found = proposal.found
-    if any(id_ == arguments["x"] and left for id_, _, left in history_of(before.entries).leases):
+    if any(id_ == arguments["x"] and left for id_, _, left in compute_log_history(before.entries).leases):
         yield "clear_checkpoint", arguments
     if found is None:
         yield "revoke", arguments
@@ -155,12 +155,14 @@ def _revoked(before: Log, proposal: Proposal, arguments: dict[str, Any]) -> Iter
 # ---- clients
 
 
-def calls_of_client(client: ClientComponent, before: Client, cause: object, passages: Sequence[Passage]) -> Iterator[Proposes]:
+def derive_client_actions(
+    client: ClientComponent, before: Client, cause: object, passages: Sequence[Passage]
+) -> Iterator[ProposedAction]:
     """Yield the actions of a client's event. The first client's tick stands for real time."""
     if not isinstance(cause, Event):
         return
     if cause.name == KEEP_ALIVE:
-        yield "ask", {"a": client.context(len(before.keepalives))}
+        yield "ask", {"a": client.compute_context(len(before.keepalives))}
     elif cause.name == STOP.name:
         yield "stop_work", {"x": client.lease}
     elif cause.name == TICK.name and client.number == 0:

@@ -2,7 +2,7 @@
 
 This is one half of the refinement mapping (see `lease`); `steps` derives the actions. Each step is checked with only what its
 own component knows. So besides mapping each kind of state, this module says what a message tells its receiver about the sender:
-facts, which are true tuples, and in `Told` false tuples and function values.
+facts, which are true tuples, and in `SenderState` false tuples and function values.
 
 The letters are those of the specification: `m` is a member, `t` a term, `x` a lease, and `a` a keepalive.
 """
@@ -26,10 +26,10 @@ from kubeproof.conformance.systems.lease.model.log import (
     Locked,
     Log,
     Proposal,
-    granted_by,
-    history_of,
-    lease_of_lock,
-    revoked_by,
+    compute_log_history,
+    find_granted,
+    find_revoked,
+    get_lock_lease,
 )
 from kubeproof.conformance.systems.lease.model.member import Member
 from kubeproof.impl.etcd.leases import EXPIRY, NO_TERM
@@ -41,17 +41,17 @@ UNCONFIRMED = (spec.granted_when_ensured, spec.revoked_when_ensured, spec.checkp
 """Relations that are false of a keepalive before its leader is confirmed."""
 
 
-class Told(NamedTuple):
+class SenderState(NamedTuple):
     """What a call conveys about its sender besides facts: false tuples and function values."""
 
     false: tuple[Fact, ...] = ()
     values: tuple[tuple[Function, Tuple, Any], ...] = ()
 
 
-NOTHING_TOLD = Told()
+NO_SENDER_STATE = SenderState()
 
 
-class Seen(NamedTuple):
+class MemberView(NamedTuple):
     """The view of a member in the specification."""
 
     term: int
@@ -79,15 +79,15 @@ class Views:
 
     # ---- members
 
-    def seen(self, state: Member) -> Seen:
+    def view_member(self, state: Member) -> MemberView:
         """Extract the part of a member's state that the specification speaks of."""
         live = frozenset(lease.id for lease in state.server.leases)
-        revoked = revoked_by(state.entries[: state.applied])
+        revoked = find_revoked(state.entries[: state.applied])
         is_primary = state.server.is_primary and not state.is_late
         confirmations = [confirmation for confirmation in state.confirmations if confirmation.context != EXPIRY]
         confirmed = {confirmation.context for confirmation in confirmations}
         checkpointed = {lease.id for lease in state.server.leases if lease.remaining_ttl}.union(state.leases.checkpointing)
-        return Seen(
+        return MemberView(
             state.leases.term,
             is_primary,
             live | revoked,
@@ -109,7 +109,7 @@ class Views:
             frozenset(a for a in confirmed if self.lease_of[a] in checkpointed),
         )
 
-    def member(self, m: int, view: Seen) -> Known:
+    def map_member(self, m: int, view: MemberView) -> Known:
         """Return what the view of member `m` determines in the specification."""
         known = Known()
         for t in self.terms:
@@ -121,7 +121,7 @@ class Views:
         for x, ticks in view.remaining:
             known.assign(spec.remaining, (m, x), ticks)
         for a in view.pending:
-            set_false(known, self.unconfirmed(a))
+            set_false(known, self.list_unconfirmed_tuples(a))
         for a, granted, revoked in view.ensured:
             for t in self.terms:
                 known.set(spec.ensured, (m, t, a), t == view.term)
@@ -131,102 +131,104 @@ class Views:
                 known.set(spec.checkpointed_meanwhile, (a,), False)
         return known
 
-    def unconfirmed(self, a: int) -> tuple[Fact, ...]:
+    def list_unconfirmed_tuples(self, a: int) -> tuple[Fact, ...]:
         """Return the tuples that are false for a keepalive until its leader is confirmed."""
         ensured = [(spec.ensured, (m, t, a)) for m, t in product(self.members, self.terms)]
         return (*ensured, *((relation, (a,)) for relation in UNCONFIRMED))
 
-    def told_to_member(self, state: Member, cause: object) -> Told:
+    def map_call_to_member(self, state: Member, cause: object) -> SenderState:
         """Return what a call conveys to a member about the state of the log or of a client."""
         match cause:
             case Ask(a):
-                return Told(self.unconfirmed(a))
+                return SenderState(self.list_unconfirmed_tuples(a))
             case Confirmation():
-                return self._confirmed(cause)
+                return self._map_confirmation(cause)
             case Appended(Entry(term, None)):
-                return self._all_of_earlier_terms(state, term)
-        return NOTHING_TOLD
+                return self._map_term_start(state, term)
+        return NO_SENDER_STATE
 
-    def _confirmed(self, confirmation: Confirmation) -> Told:
+    def _map_confirmation(self, confirmation: Confirmation) -> SenderState:
         left = dict(confirmation.checkpoints)
-        return Told(
+        return SenderState(
             (
                 *((spec.started, (t,)) for t in self.terms if confirmation.newest < t),
                 *((spec.granted, (x,)) for x in self.leases if x not in confirmation.granted),
                 *((spec.revoked, (x,)) for x in self.leases if x not in confirmation.revoked),
             ),
-            tuple((spec.remaining_ttl, (x,), self._ticks(left.get(x, 0))) for x in self.leases),
+            tuple((spec.remaining_ttl, (x,), self._convert_to_ticks(left.get(x, 0))) for x in self.leases),
         )
 
-    def _all_of_earlier_terms(self, state: Member, term: int) -> Told:
+    def _map_term_start(self, state: Member, term: int) -> SenderState:
         """Return what a term's first entry conveys: the member now has all entries of earlier terms."""
-        granted = granted_by(state.entries)
-        revoked = revoked_by(state.entries)
+        granted = find_granted(state.entries)
+        revoked = find_revoked(state.entries)
         earlier = [(x, t) for x, t in product(self.leases, self.terms) if t < term]
-        return Told(
+        return SenderState(
             (
                 *((spec.granted_in, at) for at in earlier if at[0] not in granted),
                 *((spec.revoked_in, at) for at in earlier if at[0] not in revoked),
             ),
-            tuple((spec.remaining_ttl, (lease.id,), self._ticks(lease.remaining_ttl)) for lease in state.server.leases),
+            tuple(
+                (spec.remaining_ttl, (lease.id,), self._convert_to_ticks(lease.remaining_ttl)) for lease in state.server.leases
+            ),
         )
 
     # ---- the log
 
-    def log(self, state: Log) -> Known:
+    def map_log(self, state: Log) -> Known:
         """Return what the log determines in the specification."""
         known = Known()
-        left = {id_: left for id_, _, left in history_of(state.entries).leases}
-        granted = granted_by(state.entries)
-        revoked = revoked_by(state.entries)
-        owners = {lease_of_lock(entry.request) for entry in state.entries if isinstance(entry.request, TxnRequest)}
-        first_terms = _first_terms(state)
+        left = {id_: left for id_, _, left in compute_log_history(state.entries).leases}
+        granted = find_granted(state.entries)
+        revoked = find_revoked(state.entries)
+        owners = {get_lock_lease(entry.request) for entry in state.entries if isinstance(entry.request, TxnRequest)}
+        first_terms = _find_first_terms(state)
         for t in self.terms:
             known.set(spec.started, (t,), t <= state.term)
         for x in self.leases:
             known.set(spec.granted, (x,), x in granted)
             known.set(spec.revoked, (x,), x in revoked)
             known.set(spec.owns_lock, (x,), x in owners)
-            known.assign(spec.remaining_ttl, (x,), self._ticks(left.get(x, 0)))
+            known.assign(spec.remaining_ttl, (x,), self._convert_to_ticks(left.get(x, 0)))
             for t in self.terms:
                 known.set(spec.granted_in, (x, t), first_terms.get((LeaseGrantRequest, x)) == t)
                 known.set(spec.revoked_in, (x, t), first_terms.get((LeaseRevokeRequest, x)) == t)
         return known
 
-    def told_to_log(self, cause: object) -> Told:
+    def map_call_to_log(self, cause: object) -> SenderState:
         """Return what a call conveys to the log: that a candidate is leader of no term, or the remaining time of leases."""
         match cause:
             case Campaign(m):
-                return Told(tuple((spec.leader, (m, t)) for t in self.terms))
+                return SenderState(tuple((spec.leader, (m, t)) for t in self.terms))
             case Proposal(m, _, LeaseRevokeRequest(x), Found(_, remaining)):
-                return Told(((spec.gone, (m, x)),), ((spec.remaining, (m, x), remaining),))
+                return SenderState(((spec.gone, (m, x)),), ((spec.remaining, (m, x), remaining),))
             case Proposal(m, _, LeaseCheckpointRequest(checkpoints)):
                 timed = [(x, left) for x, left in checkpoints if left]
-                return Told(
+                return SenderState(
                     tuple((spec.gone, (m, x)) for x, _ in timed),
-                    tuple((spec.remaining, (m, x), self._ticks(left)) for x, left in timed),
+                    tuple((spec.remaining, (m, x), self._convert_to_ticks(left)) for x, left in timed),
                 )
-        return NOTHING_TOLD
+        return NO_SENDER_STATE
 
     # ---- clients
 
-    def client(self, client: ClientComponent, state: Client) -> Known:
+    def map_client(self, client: ClientComponent, state: Client) -> Known:
         """Return what a client's state determines in the specification."""
         known = Known()
         known.set(spec.working, (client.lease,), state.works)
         for position in range(client.keepalives):
-            a = client.context(position)
+            a = client.compute_context(position)
             is_sent = position < len(state.keepalives)
             known.set(spec.asked, (a,), is_sent)
             if not is_sent:
-                set_false(known, self.unconfirmed(a))
+                set_false(known, self.list_unconfirmed_tuples(a))
         return known
 
-    def _ticks(self, seconds: int) -> int:
+    def _convert_to_ticks(self, seconds: int) -> int:
         return seconds * 1000 // self.tick_ms
 
 
-def _first_terms(state: Log) -> dict[tuple[type, int], int]:
+def _find_first_terms(state: Log) -> dict[tuple[type, int], int]:
     """Return the terms in which each lease was first granted and first revoked. Repeated requests have no effect."""
     first: dict[tuple[type, int], int] = {}
     for term, request in state.entries:
@@ -244,18 +246,18 @@ def set_false(known: Known, tuples: Iterable[Fact]) -> None:
 # ---- facts
 
 
-def remembered(state: Member) -> Facts:
+def derive_knowledge(state: Member) -> Facts:
     """Return the facts that a member relies on: its entries and its pending requests."""
     return frozenset(
         [
-            *((spec.granted, (x,)) for x in granted_by(state.entries)),
-            *((spec.revoked, (x,)) for x in revoked_by(state.entries)),
+            *((spec.granted, (x,)) for x in find_granted(state.entries)),
+            *((spec.revoked, (x,)) for x in find_revoked(state.entries)),
             *((spec.asked, (a,)) for a, _ in state.leases.waiting),
         ]
     )
 
 
-def facts(to: int, body: object) -> Iterator[Fact]:
+def derive_facts(to: int, body: object) -> Iterator[Fact]:
     """Yield the facts that a message conveys to the component `to`."""
     match body:
         case Elected(t):
@@ -275,20 +277,20 @@ def facts(to: int, body: object) -> Iterator[Fact]:
             yield spec.leader, (m, t if found is None else found.term)
 
 
-def facts_of_primary(body: object) -> Iterator[Fact]:
+def derive_primary_facts(body: object) -> Iterator[Fact]:
     """Yield the additional facts of a proposal that depends on the remaining time of leases."""
-    if isinstance(body, Proposal) and (timed := _timed(body.request, body.found)):
+    if isinstance(body, Proposal) and (timed := _list_timed_leases(body.request, body.found)):
         yield spec.primary, (body.member, body.term if body.found is None else body.found.term)
         yield from ((spec.known, (body.member, x)) for x in timed)
 
 
-def _timed(request: Request, found: Found | None) -> list[int]:
+def _list_timed_leases(request: Request, found: Found | None) -> list[int]:
     if isinstance(request, LeaseCheckpointRequest):
         return [x for x, left in request.checkpoints if left]
     return [request.id] if isinstance(request, LeaseRevokeRequest) and found is not None else []
 
 
-def facts_for_log(state: Log, proposal: Proposal) -> Facts:
+def derive_append_facts(state: Log, proposal: Proposal) -> Facts:
     """Return the facts of a proposal that is appended. A forwarded one is appended by the leader."""
     leader = [(spec.leader, (state.leader, state.term))] if proposal.term == NO_TERM else []
-    return frozenset([*facts(0, proposal), *facts_of_primary(proposal), *leader])
+    return frozenset([*derive_facts(0, proposal), *derive_primary_facts(proposal), *leader])

@@ -20,11 +20,13 @@ from kubeproof.impl.sim.streams import Stream
 
 RULES = rules.REGISTER, rules.TAKEOVER, rules.RECORD, rules.ACQUIRED, rules.DEADLINE, rules.FRESH
 SITUATIONS = rules.A_TAKEOVER, rules.A_LATE_RESPONSE, rules.A_DELETION
-PER_S = 4
+TICKS_PER_S = 4
 """The resolution of the clocks."""
-TIMES = Options(lease_duration=15 * PER_S, renew_deadline=10 * PER_S, retry_period=2 * PER_S, release_only_own=True)
+TIMES = Options(
+    lease_duration=15 * TICKS_PER_S, renew_deadline=10 * TICKS_PER_S, retry_period=2 * TICKS_PER_S, release_only_own=True
+)
 """The defaults of kube-controller-manager's --leader-elect flags."""
-TIMEOUT = 5 * PER_S
+TIMEOUT = 5 * TICKS_PER_S
 VERBS = {"GET": Verb.GET, "POST": Verb.CREATE, "PUT": Verb.UPDATE}
 ERRORS = {
     Outcome.NOT_FOUND: (404, "NotFound"),
@@ -60,7 +62,7 @@ class Process:
     @property
     def times(self) -> tuple[float, float]:
         """The monotonic clock and the wall clock, in seconds."""
-        return self.knowledge.now / PER_S, self.knowledge.now / PER_S + self._skew_s
+        return self.knowledge.now / TICKS_PER_S, self.knowledge.now / TICKS_PER_S + self._skew_s
 
     def receive(self, exchange: Exchange, response: Response | None) -> list[Exchange]:
         """Deliver the response to a request, or a failure. Returns the requests that the candidate sends next."""
@@ -75,13 +77,13 @@ class Process:
             holds = is_awaited and self.knowledge.learn(exchange.request, exchange.response)
         if is_awaited:
             self.awaited = None
-        return self.sends(self.candidate.receive(exchange.number, response, *self.times), holds=holds)
+        return self.finish_step(self.candidate.receive(exchange.number, response, *self.times), holds=holds)
 
-    def sends(self, calls: list[Call], *, holds: bool = False) -> list[Exchange]:
+    def finish_step(self, calls: list[Call], *, holds: bool = False) -> list[Exchange]:
         """Check a step, in which the candidate may have learned that it `holds` the lease. Returns the requests that it sends."""
         candidate = self.candidate
         now = self.knowledge.now
-        exchanges = [Exchange(self, call.number, _request(candidate.identity, call), now) for call in calls]
+        exchanges = [Exchange(self, call.number, _parse_request(candidate.identity, call), now) for call in calls]
         for exchange in exchanges:
             self.knowledge.check_write(exchange.request)
             self.awaited = exchange
@@ -91,7 +93,7 @@ class Process:
             self._monitor.require(rules.ACQUIRED, self._led or holds, "it leads without a successful write")
             self.knowledge.check_deadline()
         # A leader must not write from the earliest expiry of its last successful write on, and any other candidate not now.
-        expiry_s = (self._written + TIMES.lease_duration) / PER_S if candidate.leads else self.times[0]
+        expiry_s = (self._written + TIMES.lease_duration) / TICKS_PER_S if candidate.leads else self.times[0]
         self._monitor.require(rules.FRESH, not candidate.may_write(expiry_s), f"it may still write at {expiry_s} s")
         self._led = candidate.leads
         return exchanges
@@ -117,22 +119,22 @@ class Candidates:
         if process is None or process.candidate.has_ended:
             self._monitor.step(identity, "starts")
             process = self._processes[identity] = Process(self._monitor, stream, self._lease, identity)
-            self._exchanges += process.sends(process.candidate.start(*process.times))
+            self._exchanges += process.finish_step(process.candidate.start(*process.times))
         elif self._exchanges and stream.chance(self._haste):
             self._transmit(self._exchanges.pop(-1 if stream.chance(0.7) else stream.below(len(self._exchanges))))
         elif stream.chance(0.01):
             self._lease.delete()
         elif stream.chance(0.02):
             self._monitor.step(identity, "gets SIGTERM")
-            self._exchanges += process.sends(process.candidate.stop(*process.times))
+            self._exchanges += process.finish_step(process.candidate.stop(*process.times))
             self._monitor.require(rules.DEADLINE, not process.candidate.leads, "it still leads")
         else:
-            due = round(PER_S * (process.candidate.next_time() or process.times[0] + 60))
+            due = round(TICKS_PER_S * (process.candidate.next_time() or process.times[0] + 60))
             process.knowledge.now = due if stream.chance(0.6) else stream.between(process.knowledge.now, due)
             if process.knowledge.now < due:
                 return  # a response may arrive before it wakes
             self._monitor.step(identity, f"wakes at {process.times[0]} s")
-            self._exchanges += process.sends(process.candidate.advance(*process.times))
+            self._exchanges += process.finish_step(process.candidate.advance(*process.times))
             self._monitor.require(
                 rules.DEADLINE, process.candidate.next_time() != process.times[0], "a timer is due, but none fires"
             )
@@ -143,10 +145,10 @@ class Candidates:
         elif exchange.response is None:
             self._exchanges.append(exchange._replace(response=self._lease.serve(exchange.request)))
         else:
-            self._exchanges += exchange.sender.receive(exchange, _response(exchange.request, exchange.response))
+            self._exchanges += exchange.sender.receive(exchange, _make_http_response(exchange.request, exchange.response))
 
 
-def _request(identity: str, call: Call) -> Request:
+def _parse_request(identity: str, call: Call) -> Request:
     """Parse a request as the API server does. Its timestamps are omitted, since no decision may depend on them."""
     if not call.request.body:
         return Request(identity, call.number, VERBS[call.request.method])
@@ -154,18 +156,18 @@ def _request(identity: str, call: Call) -> Request:
     spec = lease["spec"]
     version = int(lease["metadata"].get("resourceVersion", 0))
     record = LeaderElectionRecord(
-        spec["holderIdentity"], spec["leaseDurationSeconds"] * PER_S, None, None, spec["leaseTransitions"]
+        spec["holderIdentity"], spec["leaseDurationSeconds"] * TICKS_PER_S, None, None, spec["leaseTransitions"]
     )
     return Request(identity, call.number, VERBS[call.request.method], record, version)
 
 
-def _response(request: Request, response: Answer) -> Response:
+def _make_http_response(request: Request, response: Answer) -> Response:
     if (record := response.record) is None:
         code, reason = ERRORS.get(response.outcome, (422, "Invalid"))
         return Response(code, {"reason": reason})
     spec = {
         "holderIdentity": record.holder_identity,
-        "leaseDurationSeconds": record.lease_duration // PER_S,
+        "leaseDurationSeconds": record.lease_duration // TICKS_PER_S,
         "leaseTransitions": record.leader_transitions,
     }
     return Response(

@@ -111,7 +111,7 @@ class Process:
             return
         if request.record.holder_identity:
             if options.recovery and before.guarded:
-                old = self.knowledge.overwritten(request)
+                old = self.knowledge.find_overwritten(request)
                 require(rules.RECOVERY, old and old.holder_identity == request.identity, "it writes a lease that is not its own")
             return
         require(rules.RELEASE, before.observed_record.holder_identity == request.identity, "it knows that another is the holder")
@@ -179,7 +179,9 @@ class Electors:
         self._monitor = monitor
         self._stream = stream
         self._lease = Lease(monitor)
-        self._processes = [Process(monitor, self._lease, identity, self._options()) for identity in "abc"[: stream.between(2, 3)]]
+        self._processes = [
+            Process(monitor, self._lease, identity, self._draw_options()) for identity in "abc"[: stream.between(2, 3)]
+        ]
         self._calls: list[Call] = []
         self._fence = FenceState()
         self._highest_token = 0
@@ -199,7 +201,7 @@ class Electors:
         elif not self._take(process, Signal.START):
             self._pass_time(process)
 
-    def _options(self) -> Options:
+    def _draw_options(self) -> Options:
         stream = self._stream
         settings: dict[str, Any] = {name: stream.chance(0.5) for name in SWITCHES}
         settings |= {"recovery": stream.chance(0.4), "fast_path": stream.chance(0.7), "release_gets_first": stream.chance(0.7)}

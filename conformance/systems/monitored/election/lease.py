@@ -86,7 +86,7 @@ class Knowledge:
             self.renewed = self.now
         return holds
 
-    def overwritten(self, request: Request) -> LeaderElectionRecord | None:
+    def find_overwritten(self, request: Request) -> LeaderElectionRecord | None:
         """Return the record that a write replaces if it succeeds."""
         return self._lease.records.get(request.resource_version) if request.verb is Verb.UPDATE else None
 
@@ -94,7 +94,7 @@ class Knowledge:
         """Check a request that the candidate sends."""
         monitor = self._monitor
         new = request.record
-        old = self.overwritten(request)
+        old = self.find_overwritten(request)
         if new is None:
             return
         if request.verb is Verb.UPDATE:

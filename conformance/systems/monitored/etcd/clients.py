@@ -71,7 +71,7 @@ class Clients:
         self._promised_ms: dict[int, int] = {}
         self._expired_ms: dict[int, int] = {}
 
-    def ask(self, server: EtcdServer, request: Request) -> int:
+    def send(self, server: EtcdServer, request: Request) -> int:
         """Send a request. Returns its id."""
         self._asking = request
         id_ = server.ask(request, self.now_ms)
@@ -94,14 +94,14 @@ class Clients:
             self.promise(request.id, 0)
         self._check_checkpoints()
 
-    def proposed(self, data: bytes, *, by_its_leader: bool) -> None:
+    def check_proposal(self, data: bytes, *, by_its_leader: bool) -> None:
         """Check a proposal. Only the leader that has decided on an expiry or a checkpoint may propose it, in the same term."""
         id_, request = decode_request(data)
         is_from_client = id_ in self._sent or request == self._asking
         is_from_leader = not is_from_client and isinstance(request, LeaseRevokeRequest | LeaseCheckpointRequest)
         self._monitor.require(rules.PRIMARY, by_its_leader or not is_from_leader, f"it proposes {request} after its term")
 
-    def served(self, server: EtcdServer, id_: int) -> None:
+    def check_freshness(self, server: EtcdServer, id_: int) -> None:
         """Check that the server which responds to a read is up to date."""
         request = self.history.sent[id_]
         committed = self._sent[id_].committed
@@ -109,23 +109,23 @@ class Clients:
             reason = f"{request} is served at index {server.applied_index}, but was sent after entry {committed} was committed"
             self._monitor.require(rules.READS, server.applied_index >= committed, reason)
 
-    def responded(self, server: EtcdServer, id_: int, response: Any) -> None:
+    def check_response(self, server: EtcdServer, id_: int, response: Any) -> None:
         """Check the response that a client gets from a server."""
         request: Any = self.history.sent.get(id_)
         if isinstance(response, StoreError):
-            self._failed(id_, response)
+            self._check_error(id_, response)
         elif isinstance(request, LeaseKeepAliveRequest | LeaseTimeToLiveRequest):
-            self._lease_read(id_, request.id, response)
+            self._check_lease_response(id_, request.id, response)
         elif is_read(request):
-            self.served(server, id_)
-            self._read(id_, response)
+            self.check_freshness(server, id_)
+            self._check_read(id_, response)
         elif isinstance(request, MoveLeaderRequest):
             self._monitor.expect(rules.RESPONSES, "the leader after a transfer", server.leadership.leader, request.target_id)
         elif isinstance(request, MemberPromoteRequest):
             is_voter = any(request.id in state.conf_state.voters for state in self.history.states[self._sent[id_].committed :])
             self._monitor.require(rules.RESPONSES, is_voter, f"the promotion of {request.id} succeeds, but it is no voter")
         elif not isinstance(request, DefragmentRequest):
-            self._written(id_, response)
+            self._check_write(id_, response)
 
     def check_leases(self, server: EtcdServer) -> None:
         """Check the expiry times that a server keeps."""
@@ -156,7 +156,7 @@ class Clients:
         promised = self._promised_ms.get(lease, 0)
         self._monitor.require(rules.LEASES, end_ms >= promised, f"lease {lease} {how} at {end_ms} ms, not at {promised} ms")
 
-    def _failed(self, id_: int, error: StoreError) -> None:
+    def _check_error(self, id_: int, error: StoreError) -> None:
         if error.code in UNKNOWN_OUTCOMES:
             return
         if id_ in self.history.results:
@@ -164,7 +164,7 @@ class Clients:
         else:
             self._rejected.add(id_)
 
-    def _read(self, id_: int, response: Any) -> None:
+    def _check_read(self, id_: int, response: Any) -> None:
         states = self.history.states
         if isinstance(response, MembersResponse):
             is_real = any(response.members == state.members for state in reversed(states))
@@ -176,7 +176,7 @@ class Clients:
             is_real = content is not None and all(result.kvs == content.pairs for result in ranges)
         self._monitor.require(rules.READS, is_real, f"the response to request {id_} shows a state that has never existed")
 
-    def _lease_read(self, id_: int, lease: int, response: Any) -> None:
+    def _check_lease_response(self, id_: int, lease: int, response: Any) -> None:
         sent = self._sent[id_]
         renews = isinstance(response, LeaseKeepAliveResponse)
         ttl = response.ttl if renews else response.granted_ttl
@@ -188,7 +188,7 @@ class Clients:
         if renews and ttl:
             self.promise(lease, sent.at_ms + 1000 * ttl)
 
-    def _written(self, id_: int, response: Any) -> None:
+    def _check_write(self, id_: int, response: Any) -> None:
         expected = self.history.results.get(id_, "no response before the entry is committed")
         if isinstance(response, MembersResponse | MemberAddResponse):
             response = response.members

@@ -18,7 +18,7 @@ from typing import Any
 from kubeproof.conformance.systems.monitored.etcd import rules
 from kubeproof.conformance.systems.monitored.etcd.clients import Clients
 from kubeproof.conformance.systems.monitored.etcd.requests import Requests
-from kubeproof.conformance.systems.monitored.etcd.settings import founders, server_options
+from kubeproof.conformance.systems.monitored.etcd.settings import draw_server_options, make_initial_members
 from kubeproof.conformance.systems.monitored.monitor import Monitor, Violated
 from kubeproof.impl.etcd.encoding import decode
 from kubeproof.impl.etcd.member import Member, MemberOptions
@@ -79,7 +79,7 @@ class Cluster:
         self._stream = stream
         self._starts = count(1)
         self._options = MemberOptions(
-            server_options(stream),
+            draw_server_options(stream),
             TICK_MS,
             pre_vote=stream.chance(0.5),
             max_size_per_msg=stream.choose((100, 10**6)),
@@ -95,9 +95,9 @@ class Cluster:
         self._in_flight: list[Any] = []
         self._late: list[Any] = []
         self._isolated = self._slow = 0
-        events = (self._ask, 12), (self._tick, 7), (self._deliver_late, 2), (self._disturb, 1)
+        events = (self._send_request, 12), (self._tick, 7), (self._deliver_delayed, 2), (self._inject_fault, 1)
         self._events = [event for event, weight in events for _ in range(weight)]
-        members = founders(stream.choose((1, 2, 3, 3, 3)))
+        members = make_initial_members(stream.choose((1, 2, 3, 3, 3)))
         for member in members:
             self._join(member.id).member.bootstrap(members)
 
@@ -113,14 +113,16 @@ class Cluster:
 
     # ---- members
 
-    def _started(self, id_: int, disk: Disk) -> Member:
-        return Member(id_, self._options, disk, self._election_timeout, first_id=next(self._starts) << 16)
+    def _start_member(self, id_: int, disk: Disk) -> Member:
+        return Member(id_, self._options, disk, self._draw_election_timeout, first_id=next(self._starts) << 16)
 
-    def _election_timeout(self, ticks: int) -> int:
+    def _draw_election_timeout(self, ticks: int) -> int:
         return self._stream.between(ticks, 2 * ticks - 1)
 
     def _join(self, id_: int) -> Process:
-        process = self._processes[id_] = self._busy[id_] = Process(self._started(id_, Disk()), Disk(), self._started(id_, Disk()))
+        process = self._processes[id_] = self._busy[id_] = Process(
+            self._start_member(id_, Disk()), Disk(), self._start_member(id_, Disk())
+        )
         return process
 
     def _work(self, process: Process) -> None:
@@ -134,12 +136,12 @@ class Cluster:
                 if not is_slow and member.apply_next(now_ms):
                     applies = True
                 else:
-                    self._rest(process)
+                    self._mark_idle(process)
                     return
             self._monitor.step(process.name, "applies what waits" if applies else "takes its next step")
             self._observe(process)
 
-    def _rest(self, process: Process) -> None:
+    def _mark_idle(self, process: Process) -> None:
         member = process.member
         self._busy.pop(member.id)
         if member.server.stopped:
@@ -149,13 +151,13 @@ class Cluster:
 
     # ---- the environment
 
-    def _ask(self) -> None:
+    def _send_request(self) -> None:
         if ready := [process for process in self._processes.values() if process.is_ready]:
             process = self._stream.choose(ready)
-            request = self._requests.next()
+            request = self._requests.draw()
             self._monitor.step(process.name, f"gets {request}")
-            self._clients.ask(process.member.server, request)
-            self._stirred(process)
+            self._clients.send(process.member.server, request)
+            self._mark_busy(process)
 
     def _tick(self) -> None:
         self._clients.now_ms += TICK_MS
@@ -170,18 +172,18 @@ class Cluster:
             if not process.is_ready and not server.waits.all():
                 server.publish(f"m{id_}", (f"https://client-{id_}",), self._clients.now_ms)
             process.member.tick(self._clients.now_ms)
-            self._stirred(process)
+            self._mark_busy(process)
 
-    def _disturb(self) -> None:
+    def _inject_fault(self) -> None:
         process = self._stream.choose([*self._processes.values()])
         kind = self._stream.below(4)
         if kind == 0:
             self._monitor.step(process.name, "crashes and restarts")
             if process.member.disk().wal.hard_state.term:  # without a log, a founding member would not know the others
-                process.member = self._started(process.member.id, process.member.disk())
+                process.member = self._start_member(process.member.id, process.member.disk())
                 process.is_ready = False
                 process.applied = process.committed = 0
-                self._stirred(process)
+                self._mark_busy(process)
         elif kind == 1:
             self._monitor.step(process.name, "is the one that applies slowly")
             self._slow = process.member.id
@@ -204,7 +206,7 @@ class Cluster:
         if isinstance(message, Message) and message.snapshot is not None and (sender := self._processes.get(message.from_)):
             sender.member.report_snapshot(message.to, succeeded=not is_cut)
 
-    def _deliver_late(self) -> None:
+    def _deliver_delayed(self) -> None:
         if self._late:
             self._receive(self._late.pop(self._stream.below(len(self._late))))
 
@@ -215,9 +217,9 @@ class Cluster:
                 what = f"{message.type.name} from member {message.from_ % 1000} in term {message.term} at index {message.index}"
             self._monitor.step(process.name, f"receives {what}")
             process.member.receive(message, self._clients.now_ms)
-            self._stirred(process)
+            self._mark_busy(process)
 
-    def _stirred(self, process: Process) -> None:
+    def _mark_busy(self, process: Process) -> None:
         self._busy[process.member.id] = process
         self._observe(process)
 
@@ -232,7 +234,7 @@ class Cluster:
             self._history.check(member.server, "the member")
         if (disk := member.disk()) != process.disk:
             process.disk = disk
-            process.restarted = self._started(member.id, disk)
+            process.restarted = self._start_member(member.id, disk)
             self._check_restart(process)
         self._collect(process)
         self._clients.check_leases(member.server)
@@ -245,13 +247,13 @@ class Cluster:
             if isinstance(message, Message):
                 self._reveal(process, message)
             elif isinstance(message, PeerAnswer) and isinstance(message.answer, LEASE_RESPONSES):
-                self._clients.served(server, message.id)
+                self._clients.check_freshness(server, message.id)
             self._in_flight.append(message)
         for id_, response in process.member.take_answers():
             if isinstance(response, ClusterMemberAttrSetResponse):
                 process.is_ready = True
             else:
-                self._clients.responded(server, id_, response)
+                self._clients.check_response(server, id_, response)
 
     def _check_committed(self, process: Process) -> None:
         log = process.member.node.raft.log
@@ -299,7 +301,7 @@ class Cluster:
         if kind is MessageType.MsgProp:
             for entry in message.entries:
                 if entry.type is EntryType.EntryNormal:
-                    self._clients.proposed(entry.data, by_its_leader=False)
+                    self._clients.check_proposal(entry.data, by_its_leader=False)
         elif message.term < process.term or message.reject:
             return
         elif kind in (MessageType.MsgVote, MessageType.MsgVoteResp):

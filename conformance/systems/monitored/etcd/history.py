@@ -70,7 +70,7 @@ class State(NamedTuple):
         return ConfState(voters, learners)
 
 
-def content_of(kv: Server) -> Content:
+def read_content(kv: Server) -> Content:
     """Read a whole store."""
     store = kv.store
     first = max(1, kv.store.compact_revision)
@@ -80,12 +80,12 @@ def content_of(kv: Server) -> Content:
     return Content(store.revision, store.compact_revision, pairs, oldest, tuple(store.records_since(first)), tuple(leases))
 
 
-def added_bytes(request: object) -> int:
+def count_quota_bytes(request: object) -> int:
     """Return the bytes that etcd counts against the quota (server/storage/quota.go)."""
     if isinstance(request, PutRequest):
         return 256 + len(request.key) + len(request.value)
     if isinstance(request, TxnRequest):
-        return max(sum(map(added_bytes, branch)) for branch in (request.success, request.failure))
+        return max(sum(map(count_quota_bytes, branch)) for branch in (request.success, request.failure))
     return 64 if isinstance(request, LeaseGrantRequest) else 0
 
 
@@ -100,7 +100,7 @@ class History:
         self._monitor = monitor
         self._kv = Server.start(options)
         self.entries = [Entry(0, 0)]
-        self.states = [State(content_of(self._kv))]
+        self.states = [State(read_content(self._kv))]
         self.sent: dict[int, Request] = {}
         self.results: dict[int, object] = {}
 
@@ -145,7 +145,7 @@ class History:
         monitor = self._monitor
         monitor.require(rules.STATE, index <= self.last, f"{who} has applied entry {index}, which is not committed")
         monitor.expect(rules.STATE, f"the consistent index of {who}", server.kv.consistent_index, index)
-        got = State(content_of(server.kv), server.cluster.members, server.cluster.removed, server.alarms.alarms)
+        got = State(read_content(server.kv), server.cluster.members, server.cluster.removed, server.alarms.alarms)
         if got != (expected := self.states[index]):
             names = *Content._fields, *State._fields[1:]
             for name, *values in zip(names, (*got.content, *got[1:]), (*expected.content, *expected[1:]), strict=True):
@@ -153,22 +153,22 @@ class History:
 
     def _applied(self, state: State, index: int, request: Any) -> tuple[State, object]:
         if isinstance(request, AlarmRequest):
-            return _alarmed(state, request)
+            return _apply_alarm(state, request)
         if isinstance(request, ClusterMemberAttrSetRequest):
-            return _replaced(state, request.id, name=request.name, client_urls=request.client_urls), ()
+            return _update_member(state, request.id, name=request.name, client_urls=request.client_urls), ()
         raised = {active.alarm for active in state.alarms}
-        if AlarmType.CORRUPT in raised or (AlarmType.NOSPACE in raised and added_bytes(request)):
+        if AlarmType.CORRUPT in raised or (AlarmType.NOSPACE in raised and count_quota_bytes(request)):
             self._monitor.witness(rules.A_REFUSED_WRITE)
             return state, errors.ErrCorrupt if AlarmType.CORRUPT in raised else errors.ErrNoSpace
         applied = self._kv.apply(index, request, 0)
         assert applied is not None
         response = applied.answer
-        return state._replace(content=content_of(self._kv)), type(response) if isinstance(response, StoreError) else response
+        return state._replace(content=read_content(self._kv)), type(response) if isinstance(response, StoreError) else response
 
     def _changed(self, state: State, request: Any, id_: int) -> tuple[State, object]:
         """Apply a membership change, unless etcd's ValidateConfigurationChange would reject it."""
         id_ = getattr(request, "id", id_)
-        if error := _rejection(state, request, id_):
+        if error := _find_rejection(state, request, id_):
             self._monitor.witness(rules.A_REJECTED_CHANGE)
             return state, error
         if isinstance(request, MemberAddRequest):
@@ -179,13 +179,13 @@ class History:
             state = state._replace(members=others, removed=tuple(sorted((*state.removed, id_))))
         elif isinstance(request, MemberPromoteRequest):
             self._monitor.witness(rules.A_PROMOTION)
-            state = _replaced(state, id_, is_learner=False)
+            state = _update_member(state, id_, is_learner=False)
         else:
-            state = _replaced(state, id_, peer_urls=tuple(sorted(request.peer_urls)))
+            state = _update_member(state, id_, peer_urls=tuple(sorted(request.peer_urls)))
         return state, state.members
 
 
-def _rejection(state: State, request: Any, id_: int) -> type[StoreError] | None:
+def _find_rejection(state: State, request: Any, id_: int) -> type[StoreError] | None:
     adds = isinstance(request, MemberAddRequest)
     (voters, learners, *_) = state.conf_state
     taken = {url for member in state.members if member.id != id_ for url in member.peer_urls}
@@ -200,11 +200,11 @@ def _rejection(state: State, request: Any, id_: int) -> type[StoreError] | None:
     return next((error for error, applies in reasons.items() if applies), None)
 
 
-def _replaced(state: State, id_: int, **fields: Any) -> State:
+def _update_member(state: State, id_: int, **fields: Any) -> State:
     return state._replace(members=tuple(member._replace(**fields) if member.id == id_ else member for member in state.members))
 
 
-def _alarmed(state: State, request: AlarmRequest) -> tuple[State, object]:
+def _apply_alarm(state: State, request: AlarmRequest) -> tuple[State, object]:
     alarms = set(state.alarms)
     named = {AlarmMember(request.member_id, request.alarm)}
     if request.action == AlarmAction.GET:

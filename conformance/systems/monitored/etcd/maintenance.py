@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from kubeproof.conformance.systems.monitored.etcd import rules
-from kubeproof.conformance.systems.monitored.etcd.history import State, content_of
+from kubeproof.conformance.systems.monitored.etcd.history import State, read_content
 from kubeproof.conformance.systems.monitored.monitor import Monitor
 from kubeproof.impl.etcd import backup
 from kubeproof.impl.etcd.member import Member, MemberOptions
@@ -29,14 +29,14 @@ def check_hash(monitor: Monitor, stream: Stream, server: EtcdServer) -> None:
     written = server.kv.backend.written()
     revision = stream.between(max(1, store.compact_revision), store.revision)
 
-    def hashed(content: Committed) -> int:
+    def hash_copy(content: Committed) -> int:
         copy = Server.start(server.options.store, Backend(committed=content)).store
         while remove_batch(copy):
             pass
         return hash_kv(copy, revision).hash
 
     own = hash_kv(store, revision).hash
-    monitor.expect(rules.HASHES, f"the hash of a copy at revision {revision}", hashed(written), own)
+    monitor.expect(rules.HASHES, f"the hash of a copy at revision {revision}", hash_copy(written), own)
     visible = store.range(b"\0", b"", revision).kvs
     # A tombstone has no version. Of the compacted records, only those that are still visible count.
     puts = [
@@ -49,7 +49,7 @@ def check_hash(monitor: Monitor, stream: Stream, server: EtcdServer) -> None:
         )
         corrupt = written._replace(key=tuple({**dict(written.key), at: record._replace(**damage)}.items()))
         what = f"whether {damage} in the record of revision {at[0]} changes the hash at revision {revision}"
-        monitor.expect(rules.HASHES, what, hashed(corrupt) != own, at[0] <= revision)
+        monitor.expect(rules.HASHES, what, hash_copy(corrupt) != own, at[0] <= revision)
 
 
 def check_backup(monitor: Monitor, stream: Stream, server: EtcdServer, state: State) -> None:
@@ -75,7 +75,7 @@ def check_backup(monitor: Monitor, stream: Stream, server: EtcdServer, state: St
     expect("the restored members", {peer.id: peer.name for peer in member.server.cluster.members}, ids)
     expect("the removed members", member.server.cluster.removed, ())
     expect("the applied index of the new log", member.server.applied_index, member.log.last_index())
-    got = content_of(member.server.kv)
+    got = read_content(member.server.kv)
     expected = state.content
     if bump:
         # etcd counts from the last record, which is older than the revision if a compaction has removed deletions.

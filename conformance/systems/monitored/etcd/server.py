@@ -14,10 +14,10 @@ from typing import Any
 
 from kubeproof.conformance.systems.monitored.etcd import rules
 from kubeproof.conformance.systems.monitored.etcd.clients import Clients
-from kubeproof.conformance.systems.monitored.etcd.history import State, added_bytes
+from kubeproof.conformance.systems.monitored.etcd.history import State, count_quota_bytes
 from kubeproof.conformance.systems.monitored.etcd.maintenance import check_backup, check_hash
 from kubeproof.conformance.systems.monitored.etcd.requests import EVERYTHING, KEPT, Requests
-from kubeproof.conformance.systems.monitored.etcd.settings import founders, server_options
+from kubeproof.conformance.systems.monitored.etcd.settings import draw_server_options, make_initial_members
 from kubeproof.conformance.systems.monitored.monitor import Monitor, Violated
 from kubeproof.impl.etcd.configure import added
 from kubeproof.impl.etcd.encoding import decode_request, encode
@@ -65,7 +65,7 @@ SITUATIONS = (
 )
 SERVER = "the server"
 CONSENSUS = "consensus"
-OTHER = 98
+OTHER_LEADER = 98
 """The id of the leader while the server is a follower."""
 
 
@@ -76,12 +76,12 @@ class Server:
         self._monitor = monitor
         self._stream = stream
         self._numbers = count(1)
-        self._options = server_options(stream)
+        self._options = draw_server_options(stream)
         self._clients = Clients(monitor, self._options.store)
         self._history = self._clients.history
         self._requests = Requests(stream, self._history)
         self._term = 1
-        self._leader = OTHER
+        self._leader = OTHER_LEADER
         self._proposed: list[tuple[EntryType, bytes]] = []
         self._confirmed: list[ReadState] = []
         self._first_terms: dict[bytes, int] = {}
@@ -90,18 +90,18 @@ class Server:
         self._down: set[int] = set()
         self._match: dict[int, int] = {}
         events = (
-            (self._ask, 20),
+            (self._send_request, 20),
             (self._commit, 14),
             (self._apply, stream.choose((8, 20))),
             (self._confirm, 14),
             (self._tick, stream.choose((5, 15))),
-            (self._peers_change, 4),
+            (self._change_peers, 4),
             (self._remove_compacted, 3),
-            (self._disturb, stream.choose((1, 1, 3))),
+            (self._inject_fault, stream.choose((1, 1, 3))),
             (self._maintain, 1),
         )
         self._events = [event for event, weight in events for _ in range(weight)]
-        for member in founders(stream.between(1, 5)):
+        for member in make_initial_members(stream.between(1, 5)):
             has_started = member.id == KEPT or stream.chance(0.7)  # A member has no name until it has started.
             self._append(*encode_conf_change(added(member if has_started else member._replace(name=""))))
         self._start(KEPT, Committed())
@@ -124,7 +124,7 @@ class Server:
 
     def propose(self, data: bytes) -> None:
         """Keep an entry until it is committed or lost. While it transfers its leadership, a leader drops proposals."""
-        self._clients.proposed(data, by_its_leader=self.leads(self._first_terms.setdefault(data, self._term)))
+        self._clients.check_proposal(data, by_its_leader=self.leads(self._first_terms.setdefault(data, self._term)))
         if self._is_transferring:
             raise ErrProposalDropped
         self._proposed.append((EntryType.EntryNormal, data))
@@ -190,7 +190,7 @@ class Server:
         is_leader = may_lead and server.id in self._history.states[-1].conf_state.voters and stream.chance(0.7)
         self._monitor.step(CONSENSUS, f"elects {SERVER if is_leader else 'another member'} in term {self._term + 1}")
         self._term += 1
-        self._leader = server.id if is_leader else OTHER
+        self._leader = server.id if is_leader else OTHER_LEADER
         self._is_transferring = False
         inherited = self._proposed[: stream.below(3)]
         self._proposed = []
@@ -199,12 +199,12 @@ class Server:
         self._append(EntryType.EntryNormal, b"")
         server.lead(self._leader, self._term, self._clients.now_ms, leads=is_leader)
 
-    def _ask(self) -> None:
+    def _send_request(self) -> None:
         server = self._server
-        request = self._requests.next()
+        request = self._requests.draw()
         before = len(self._proposed)
         self._monitor.step(SERVER, f"gets {request}")
-        id_ = self._clients.ask(server, request)
+        id_ = self._clients.send(server, request)
         responses = server.waits.take_answers()
         is_accepted = not any(response.id == id_ and isinstance(response.answer, StoreError) for response in responses)
         if server.id in self._state.conf_state.learners and is_accepted:
@@ -217,10 +217,10 @@ class Server:
                 self._keeps_quorum(request),
                 f"it is proposed with {self._state.members}, of which {sorted(self._down)} are down",
             )
-        if added_bytes(request) and is_accepted:
-            self._monitor.require(rules.QUOTA, self._fits(request), "it is proposed although it exceeds the quota")
+        if count_quota_bytes(request) and is_accepted:
+            self._monitor.require(rules.QUOTA, self._fits_quota(request), "it is proposed although it exceeds the quota")
         for response in responses:
-            self._responded(*response)
+            self._check_response(*response)
 
     def _commit(self) -> None:
         if self._proposed:
@@ -233,7 +233,9 @@ class Server:
             self._monitor.step(SERVER, f"applies entry {entry.index}")
             id_, request = decode_request(entry.data) if entry.data and entry.type is EntryType.EntryNormal else (0, None)
             # A result that is the class of an error means that the write is rejected for another reason.
-            exceeds = added_bytes(request) and not self._fits(request) and not isinstance(self._history.results[id_], type)
+            exceeds = (
+                count_quota_bytes(request) and not self._fits_quota(request) and not isinstance(self._history.results[id_], type)
+            )
             server.apply(entry, self._clients.now_ms)
             self._monitor.expect(rules.STATE, "the applied index", server.applied_index, entry.index)
             self._history.check(server, SERVER)
@@ -243,8 +245,8 @@ class Server:
             self._observe()
             self._monitor.expect(rules.ROLES, "whether the server stops", server.stopped, server.id in self._state.removed)
             if server.stopped:
-                self._monitor.expect(rules.ROLES, "a removed member", self._serves(), "rejects reads")
-                self._become(KEPT)
+                self._monitor.expect(rules.ROLES, "a removed member", self._probe_read(), "rejects reads")
+                self._restart_as(KEPT)
                 return
 
     def _confirm(self) -> None:
@@ -271,7 +273,7 @@ class Server:
         self._server.remove_compacted()
         self._history.check(self._server, SERVER)
 
-    def _peers_change(self) -> None:
+    def _change_peers(self) -> None:
         stream = self._stream
         members = self._history.states[-1].members
         self._down = {member.id for member in members if stream.chance(0.2)} - {self._server.id}
@@ -281,10 +283,10 @@ class Server:
             published = InternalRaftRequest(next(self._numbers), ClusterMemberAttrSetRequest(peer.id, "peer"))
             self._proposed.append((EntryType.EntryNormal, encode(published)))
 
-    def _disturb(self) -> None:
+    def _inject_fault(self) -> None:
         kind = self._stream.below(6)
         if kind == 0:
-            self._become(self._stream.choose([KEPT, *(member.id for member in self._history.states[-1].members)]))
+            self._restart_as(self._stream.choose([KEPT, *(member.id for member in self._history.states[-1].members)]))
         elif kind == 1:
             self._install()
         elif kind < 4 and not self._is_transferring:
@@ -293,7 +295,7 @@ class Server:
         else:
             self._elect()
 
-    def _become(self, id_: int) -> None:
+    def _restart_as(self, id_: int) -> None:
         """Restart as any member: all have the same state."""
         self._monitor.step(SERVER, f"crashes, and restarts as member {id_}")
         self._start(id_, self._server.kv.backend.committed())
@@ -308,7 +310,9 @@ class Server:
         self._elect(may_lead=False)
         self._monitor.step(SERVER, f"installs a snapshot of index {history.last}")
         proposed = [*self._proposed]
-        peer = EtcdServer(OTHER, self._options, Backend(committed=server.kv.backend.committed()), self, next(self._numbers) << 16)
+        peer = EtcdServer(
+            OTHER_LEADER, self._options, Backend(committed=server.kv.backend.committed()), self, next(self._numbers) << 16
+        )
         for entry in history.entries[peer.applied_index + 1 :]:
             peer.apply(entry, self._clients.now_ms)
         self._proposed = proposed
@@ -333,32 +337,32 @@ class Server:
     def _observe(self) -> None:
         server = self._server
         for response in server.waits.take_answers():
-            self._responded(*response)
+            self._check_response(*response)
         server.waits.take_messages()
         self._clients.check_leases(server)
         if (disk := server.kv.backend.committed()) != self._disk:
             self._disk = disk
             self._history.check(EtcdServer(server.id, self._options, Backend(committed=disk), self), "the disk")
 
-    def _responded(self, id_: int, response: Any) -> None:
+    def _check_response(self, id_: int, response: Any) -> None:
         server = self._server
         request = self._history.sent[id_]
         if isinstance(response, LeaseKeepAliveResponse | LeaseTimeToLiveResponse):
-            self._clients.served(server, id_)
+            self._clients.check_freshness(server, id_)
         if isinstance(response, CompactionResponse) and getattr(request, "physical", False):
             is_done = not server.kv.store.compactions and server.kv.backend.committed().key == server.kv.backend.written().key
             self._monitor.require(rules.RESPONSES, is_done, "the disk still has records after a physical compaction")
-        self._clients.responded(server, id_, response)
+        self._clients.check_response(server, id_, response)
 
-    def _serves(self) -> str:
+    def _probe_read(self) -> str:
         id_ = self._server.ask(EVERYTHING._replace(serializable=True), self._clients.now_ms)
         response = dict(self._server.waits.take_answers()).get(id_)
         return "rejects reads" if isinstance(response, StoreError) else "serves reads"
 
-    def _fits(self, request: object) -> bool:
+    def _fits_quota(self, request: object) -> bool:
         records = self._server.kv.backend.key.now.values()
         return (
-            sum(256 + len(record.key) + len(record.value) for record in records) + added_bytes(request)
+            sum(256 + len(record.key) + len(record.value) for record in records) + count_quota_bytes(request)
             < self._options.quota_bytes
         )
 
@@ -377,7 +381,7 @@ class Server:
         )
         self._monitor.require(rules.QUOTA, is_raised, "it exceeds the quota, but no alarm is raised")
         for response in responses:
-            self._responded(*response)
+            self._check_response(*response)
 
     def _keeps_quorum(self, request: Request) -> bool:
         """Return whether etcd's --strict-reconfig-check allows a change."""

@@ -37,17 +37,17 @@ class Store:
     def step(self) -> None:
         """Take a random step, then read a random range."""
         self._stream.choose(self._events)()
-        key, end = self._range()
-        got = [(pair.key, pair.lease) for pair in self._ask(requests.RangeRequest(key, end)).kvs]
+        key, end = self._draw_range()
+        got = [(pair.key, pair.lease) for pair in self._send(requests.RangeRequest(key, end)).kvs]
         wrong = sorted(set(got) ^ {item for item in self._lease_of.items() if key <= item[0] < end})[:3]
         self._monitor.require(rules.KEYS, not wrong, f"the range from {key!r} to {end!r} is wrong about {wrong}")
         self._monitor.require(rules.KEYS, got == sorted(set(got)), f"the range from {key!r} to {end!r} is out of order")
         self._monitor.witness(rules.MANY_KEYS, len(self._lease_of) > 2048)
 
-    def _ask(self, request: requests.Request) -> Any:
+    def _send(self, request: requests.Request) -> Any:
         return self._server.answer(request, self._now_ms)
 
-    def _range(self) -> tuple[bytes, bytes]:
+    def _draw_range(self) -> tuple[bytes, bytes]:
         first = self._stream.below(KEYS_MAX)
         return b"%04d" % first, b"%04d" % (first + self._stream.between(1, KEYS_MAX // 2))
 
@@ -56,26 +56,26 @@ class Store:
         lease = self._stream.choose([0, *self._ends_ms]) if self._stream.chance(0.2) else 0
         self._monitor.step("a client", f"puts {RUN} keys from {first:04} on with lease {lease}")
         keys = [b"%04d" % number for number in range(first, first + RUN)]
-        self._ask(requests.TxnRequest((), tuple(requests.PutRequest(key, b"", lease) for key in keys)))
+        self._send(requests.TxnRequest((), tuple(requests.PutRequest(key, b"", lease) for key in keys)))
         self._lease_of |= dict.fromkeys(keys, lease)
 
     def _delete(self) -> None:
-        key, end = self._range()
+        key, end = self._draw_range()
         self._monitor.step("a client", f"deletes the keys from {key!r} to {end!r}, and compacts")
-        self._ask(requests.DeleteRangeRequest(key, end))
-        self._ask(requests.CompactionRequest(self._ask(requests.PutRequest(b"other")).header.revision))
+        self._send(requests.DeleteRangeRequest(key, end))
+        self._send(requests.CompactionRequest(self._send(requests.PutRequest(b"other")).header.revision))
         self._lease_of = {stored: lease for stored, lease in self._lease_of.items() if not key <= stored < end}
 
     def _grant(self) -> None:
         self._monitor.step("a client", "is granted a lease")
-        self._extend(self._ask(requests.LeaseGrantRequest(TTL_S)).id)
+        self._extend(self._send(requests.LeaseGrantRequest(TTL_S)).id)
 
     def _renew(self) -> None:
         if self._ends_ms:
             lease = self._stream.choose([*self._ends_ms])
             self._now_ms += 500  # it may expire before the next tick
             self._monitor.step("a client", f"renews lease {lease} at {self._now_ms} ms")
-            lives = self._ask(requests.LeaseKeepAliveRequest(lease)).ttl > 0
+            lives = self._send(requests.LeaseKeepAliveRequest(lease)).ttl > 0
             self._check_lease(lease, lives=lives)
             if lives:
                 self._extend(lease)
@@ -84,7 +84,7 @@ class Store:
         self._now_ms += 1000
         self._monitor.step("the server", f"ticks at {self._now_ms} ms")
         self._server.tick(self._now_ms)
-        living = {status.id for status in self._ask(requests.LeaseLeasesRequest()).leases}
+        living = {status.id for status in self._send(requests.LeaseLeasesRequest()).leases}
         for lease in [*self._ends_ms]:
             self._check_lease(lease, lives=lease in living)
 
@@ -92,9 +92,9 @@ class Store:
         self._monitor.step("the server", "commits, writes more, crashes and restarts")
         backend = self._server.backend
         backend.commit()
-        self._ask(requests.DeleteRangeRequest(*self._range()))
+        self._send(requests.DeleteRangeRequest(*self._draw_range()))
         for lease in self._ends_ms:
-            self._ask(requests.LeaseRevokeRequest(lease))
+            self._send(requests.LeaseRevokeRequest(lease))
         backend.crash()
         self._server = Server.alone(OPTIONS, backend, self._now_ms)
         latest = self._now_ms + 1000 * TTL_S + OPTIONS.election_timeout_ms

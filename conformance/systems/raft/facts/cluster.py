@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Callable, Container, Set
 
 from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, Receive, Stored
-from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server
+from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment
 from kubeproof.conformance.systems.raft.trace.properties import (
@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 
 RECEIVED_VOTES = (Receive, "MsgVoteResp")
 RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgAppResp")
-_NEVER_SHOWN = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_LINEARIZABLE.id: "no reads in this format"}
+_NEVER_CHECKABLE = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_LINEARIZABLE.id: "no reads in this format"}
 
 
 class Premature(Exception):
@@ -62,7 +62,7 @@ class FactServer(Server):
 
     def __init__(self, id_: str, log: Log) -> None:
         super().__init__(id_, log)
-        self.members = self.first_members = NOBODY
+        self.members = self.first_members = UNKNOWN_MEMBERSHIP
         # Its earlier memberships, each paired with the term and index of the last entry that it can have counted by them.
         self.superseded: list[tuple[tuple[int, int], Membership]] = []
         # The indexes that its state machine has skipped most recently.
@@ -78,7 +78,7 @@ class FactServer(Server):
         # The terms in which it has a vote for an unknown node.
         self.unnamed_votes: set[int] = set()
 
-    def unstored_write(self, write: int | None) -> int:
+    def validate_write_number(self, write: int | None) -> int:
         """Return the number of a new write batch, or 0 if it has none. It must be above those already stored."""
         if write is not None and write <= self.stored_write:
             raise CannotBeJudged(
@@ -89,11 +89,11 @@ class FactServer(Server):
     def list_memberships_since(self, entry: Log) -> list[Membership]:
         """Return the memberships that the node has shown since an entry was written, the present one first."""
         position = entry.segment.term or 0, entry.last
-        return [self.membership(), *(members for last, members in self.superseded if last >= position)]
+        return [self.get_membership(), *(members for last, members in self.superseded if last >= position)]
 
-    def last_append(self) -> Evidence | None:
+    def cite_last_append(self) -> Evidence | None:
         """Return the line of the log's last change, as evidence for a violation."""
-        what = f"node {self.id} has last log index {self.log.last}, of term {self.log.last_term()}"
+        what = f"node {self.id} has last log index {self.log.last}, of term {self.log.get_last_term()}"
         if self.durable.log.last < self.log.last:
             what += f", but has stored only up to index {self.durable.log.last}"
         return Evidence(self.log_line, what) if self.log_line else None
@@ -131,35 +131,35 @@ class FactCluster(PaperCluster):
 
         Without a clock or messages, the trace proves that a majority existed, but not that it existed in time.
         """
-        lacking = super().not_judged() | _NEVER_SHOWN
+        lacking = super().not_judged() | _NEVER_CHECKABLE
         if not self.has_real_order:
             by_messages = {ELECTION_QUORUM: RECEIVED_VOTES, COMMIT_QUORUM: RECEIVED_ACKNOWLEDGEMENTS, ONE_CHANGE_AT_A_TIME: None}
             unordered = (guarantee.id for guarantee, hook in by_messages.items() if hook not in self.hooks)
             lacking = dict.fromkeys(unordered, "no times with a clock_skew, which order the facts of different nodes") | lacking
         return lacking
 
-    def show_membership(self, node: FactServer, members: Membership) -> None:
+    def set_membership(self, node: FactServer, members: Membership) -> None:
         """Note the membership that a node has now. A commit by its former one may still be printed."""
-        if members == node.membership():
+        if members == node.get_membership():
             return
         segment = node.log.segment
         node.superseded = [(last, earlier) for last, earlier in node.superseded if last[1] > self.committed.last]
-        node.superseded.append(((segment.term or 0, segment.last), node.membership()))
+        node.superseded.append(((segment.term or 0, segment.last), node.get_membership()))
         node.voters, node.outgoing = members
         self.known_memberships.add(members)
         self.settled = None
 
-    def declared_in(self, log: Log) -> Membership | None:
+    def find_declared_membership(self, log: Log) -> Membership | None:
         """Return the membership of the last change in a log, if the entry states it."""
-        change = log.last_change()
-        return self.declared.get(log.at(change)) if change else None
+        change = log.find_last_change()
+        return self.declared.get(log.take_prefix(change)) if change else None
 
-    def membership_after(self, log: Log) -> Membership | None:
+    def find_membership_after(self, log: Log) -> Membership | None:
         """Return the result of the last change in a log, if the entry states it or a node has applied it."""
-        change = log.at(log.last_change())
+        change = log.take_prefix(log.find_last_change())
         return self.declared.get(change) or self.memberships.get(change)
 
-    def vote_of(self, voter: str, term: int) -> str:
+    def get_stored_vote(self, voter: str, term: int) -> str:
         """Return the candidate for which a node has stored its vote, or an empty id."""
         vote = self.votes.get((term, voter))
         return "" if vote is None else vote[0]

@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged
 Numbered = tuple[int, lines.Fact]
 
 
-def gap(node: FactServer, index: int) -> CannotBeJudged:
+def explain_gap(node: FactServer, index: int) -> CannotBeJudged:
     """Return the error for an index beyond the end of the log that the node's facts describe."""
     return CannotBeJudged(
         f"index: the log of node {node.id} has a gap: it ends with entry {node.log.last}, but this fact needs entry {index}; "
@@ -24,7 +24,7 @@ def gap(node: FactServer, index: int) -> CannotBeJudged:
     )
 
 
-def out_of_order(needs: str, line: int) -> CannotBeJudged:
+def explain_out_of_order(needs: str, line: int) -> CannotBeJudged:
     """Return the error for a fact whose cause is on a later line."""
     return CannotBeJudged(
         f"expected {needs} before this fact, but it takes until line {line}: the lines are out of order (--merge orders those of "
@@ -32,17 +32,17 @@ def out_of_order(needs: str, line: int) -> CannotBeJudged:
     )
 
 
-def next_gap(node: FactServer, following: Iterable[Numbered]) -> tuple[Numbered, CannotBeJudged] | None:
+def find_next_gap(node: FactServer, following: Iterable[Numbered]) -> tuple[Numbered, CannotBeJudged] | None:
     """Return the node's next append with an error, if it reveals entries that no fact has reported."""
     for number, fact in following:
         if isinstance(fact, lines.Append) and fact.index > node.log.last + 1:
-            return (number, fact), gap(node, fact.index)
+            return (number, fact), explain_gap(node, fact.index)
         if isinstance(fact, lines.Append | lines.Snapshot | lines.Start):
             break
     return None
 
 
-def late_apply(node: FactServer, at_fault: tuple[int, lines.Apply], following: Iterable[Numbered]) -> int | None:
+def find_delayed_apply(node: FactServer, at_fault: tuple[int, lines.Apply], following: Iterable[Numbered]) -> int | None:
     """Return the number of the fact, the failing one or a later one, in which the node applies an entry that it had skipped."""
     number, early = at_fault
     if early.index in node.passed:

@@ -11,20 +11,20 @@ from collections.abc import Sequence
 from kubeproof.conformance.run import format as formats
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import Judged, Recording
+from kubeproof.conformance.run.format import Recording, TraceVerdicts
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster
-from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Failure, Order, line_of
+from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Failure, Order, extract_line
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
-from kubeproof.conformance.systems.raft.facts.sentences import fact_sentence
+from kubeproof.conformance.systems.raft.facts.sentences import describe_fact
 from kubeproof.conformance.systems.raft.trace.guards import APPLIES_COMMITTED
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.violation import Violation
 
 
-def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None = None) -> Judged:
+def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None = None) -> TraceVerdicts:
     """Check the files, and return the verdicts. Raises InvalidInput for a damaged or incomplete trace.
 
     With `merges`, the facts of different nodes may be in any order. `clock_skew` replaces that of the version lines.
@@ -34,12 +34,14 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
     cluster = order.cluster
 
     def place(number: int) -> tuple[str, int]:
-        return recordings[number >> LINE_BITS].path, line_of(number)
+        return recordings[number >> LINE_BITS].path, extract_line(number)
 
-    def judged(verdict: Verdict, remark: str = "") -> Judged:
+    def judged(verdict: Verdict, remark: str = "") -> TraceVerdicts:
         remarks = "; ".join(filter(None, dict.fromkeys((remark, *(reader.remark for reader in readers)))))
         properties = {checked.id: verdict for checked in cluster.judged()}
-        return Judged(order.count, properties, (), cluster.assumptions, remarks, CheckDetails(rules="raft"), cluster.not_judged())
+        return TraceVerdicts(
+            order.count, properties, (), cluster.assumptions, remarks, CheckDetails(rules="raft"), cluster.not_judged()
+        )
 
     try:
         if merges:
@@ -52,7 +54,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
         error = failure.error
         if not isinstance(error, Violation):
             raise InvalidInput(*place(failure.number), str(error)) from error
-        error.happened = fact_sentence(failure.fact, has_run=str(failure.fact.node) in cluster.nodes)
+        error.happened = describe_fact(failure.fact, has_run=str(failure.fact.node) in cluster.nodes)
         causes = [cause for cause in error.evidence if cause.line != failure.number]
         evidence = [Evidence(*place(line), what) for line, what in (*causes, (failure.number, shortened(error.happened)))]
         result = judged(Verdict.HOLDS)
@@ -60,7 +62,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
             events=order.count + 1 if merges else order.count,  # `merge` has not counted the failing fact.
             properties={**result.properties, error.property: Verdict.VIOLATED},
             not_judged={name: why for name, why in result.not_judged.items() if name != error.property},
-            violations=[formats.Violation(error.property, error.message, evidence, advice=_advice(cluster, error))],
+            violations=[formats.Violation(error.property, error.message, evidence, advice=_advise(cluster, error))],
             details=result.details | CheckDetails(line=None if merges else failure.number, node=error.node, reason=error.reason),
         )
     for node, number in cluster.expected.items():
@@ -68,10 +70,10 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
             advice = "give the files of all nodes, with --merge; for a node that never runs, print a start"
             raise InvalidInput(*place(number), f"expected facts of node {node}, which is named here: {advice}")
     without_facts = sorted({voter for node in cluster.nodes.values() for voter in node.members.voters} - cluster.nodes.keys())
-    return judged(Verdict.HOLDS, f"no facts of the added voters {shown(tuple(without_facts))}" if without_facts else "")
+    return judged(Verdict.HOLDS, f"no facts of the added voters {format_voters(tuple(without_facts))}" if without_facts else "")
 
 
-def _advice(cluster: FactCluster, violation: Violation) -> str:
+def _advise(cluster: FactCluster, violation: Violation) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
         return "each write counts as durable once it is printed; if the library defers its writes, print `stored` too"
     if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:

@@ -188,6 +188,6 @@ class Receive(_Fact, tag="receive", kw_only=True):
 Fact = Start | Term | Vote | Role | Append | Stored | Commit | Apply | Snapshot | Config | Crash | Panic | Send | Receive
 
 
-def voted_for(vote: Id | None) -> str:
+def normalize_vote(vote: Id | None) -> str:
     """Return the id in a vote as a string, which is empty if there is no vote."""
     return str(vote or "")

@@ -16,8 +16,8 @@ from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactSe
 from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
 from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix, new_tuple
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix, new_tuple
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     CONFIG_CHANGE,
     LEADER_APPEND_ONLY,
@@ -36,7 +36,7 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     old = node.log
     entries = fact.entries or ()
     if fact.index == old.last + 1:
-        node.log = log = extended(cluster, node, old, entries, node.term)
+        node.log = log = extend_log(cluster, node, old, entries, node.term)
     else:
         log = _replace(cluster, node, fact.index, entries)
     node.log_line = cluster.line
@@ -44,28 +44,28 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     if not cluster.defers_writes:
         store(cluster, node, log)
     elif fact.write is not None:
-        node.unstored_logs.append((node.unstored_write(fact.write), log))
+        node.unstored_logs.append((node.validate_write_number(fact.write), log))
 
 
 def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequence[Entry]) -> Log:
     old = node.log
     if index > old.last:
-        raise damage.gap(node, index)
+        raise damage.explain_gap(node, index)
     if node.role == "StateLeader":
         reason = f"it replaces entry {index} while it is leader in term {node.term}"
-        evidence = (cluster.reigns[node.term].evidence(), node.last_append())
+        evidence = (cluster.reigns[node.term].cite_election(), node.cite_last_append())
         raise Violation(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
     if index <= node.base:  # what a snapshot covers is not read again
         if entries and index + len(entries) <= node.base + 1:
             return old
         entries = entries[node.base + 1 - index :]
         index = node.base + 1
-    log = extended(cluster, node, old.at(index - 1), entries, node.term)
-    if (shared := common_prefix(old, log)) < node.commit:
+    log = extend_log(cluster, node, old.take_prefix(index - 1), entries, node.term)
+    if (shared := measure_common_prefix(old, log)) < node.commit:
         reason = f"it truncates entry {shared + 1}, which is committed"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_commit(),))
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_commit(),))
     if shared < node.durable.log.last:
-        _require_conflict(cluster, node, old.at(shared + 1))
+        _require_conflict(cluster, node, old.take_prefix(shared + 1))
     node.durable.replace(log)
     node.log = log
     update_members(cluster, node)
@@ -81,25 +81,27 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
     if cluster.is_bootstrap(deleted) or not node.log.has_prefix(cluster.committed):
         return
     # A write that was queued may still follow the leader of the term before.
-    committed = cluster.committed_before(node.term if cluster.defers_writes else node.term + 1)
+    committed = cluster.find_commit_before(node.term if cluster.defers_writes else node.term + 1)
     if committed is not None and deleted.last <= committed.index:
         reason = f"it deletes entry {deleted.last}, which is committed"
-        violation = Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_append(), cluster.last_committed()))
-    elif deleted.last_term() == node.term:
+        violation = Violation(
+            STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_append(), cluster.cite_last_commit())
+        )
+    elif deleted.get_last_term() == node.term:
         reason = f"it deletes entry {deleted.last} of its own term {node.term}, which cannot conflict with the leader's log"
-        violation = Violation(LOG_MATCHING, node.id, reason, evidence=(node.last_append(),))
+        violation = Violation(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     else:
         return
     raise Premature(f"the commit of an entry that node {node.id} lacks", lambda _: violation)
 
 
-def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
+def extend_log(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
     """Return `log` with the entries appended. Check Log Matching, and that no entry has a term above `term`."""
     segment = log.segment
     last = log.last
     for entry in entries:
         # The fast path: an ordinary entry that continues the current segment.
-        if entry.term == segment.term and entry.config is None is entry.changes and segment.fits(last + 1, entry.data):
+        if entry.term == segment.term and entry.config is None is entry.changes and segment.match_payload(last + 1, entry.data):
             last += 1
             if last > segment.last:
                 segment.last = last
@@ -107,16 +109,16 @@ def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence
         before = Log(segment, last)
         log = before.append(entry.term, entry.data)
         if log.segment is not segment:
-            _begin_segment(cluster, node, before, log, term)
+            _start_segment(cluster, node, before, log, term)
         if entry.config is not None or entry.changes is not None:
             _note_change(cluster, node, before, log, entry)
         segment, last = log
     return new_tuple(Log, (segment, last))
 
 
-def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log, own_term: int | None) -> None:
+def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log, own_term: int | None) -> None:
     """Check an entry that starts a segment. A term has only one leader, so a second segment of a term breaks Log Matching."""
-    term = log.last_term() or 0
+    term = log.get_last_term() or 0
     index = log.last
     if own_term is not None and term > max(own_term, 1):
         raise CannotBeJudged(
@@ -124,10 +126,10 @@ def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
             "the hook for term is probably missing, or prints after that for append"
         )
     if index == 1 and cluster.snapshot_before is not None:
-        raise _different_beginnings(node)
-    if term < (before.last_term() or 0):
-        reason = f"it has entry {index} of term {term} behind one of term {before.last_term()}"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(node.last_append(),))
+        raise _explain_different_starts(node)
+    if term < (before.get_last_term() or 0):
+        reason = f"it has entry {index} of term {term} behind one of term {before.get_last_term()}"
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     known = cluster.segments.setdefault(term, log.segment)
     if known is not log.segment:
         rival_entry = Log(known, min(max(index, known.start), known.last))
@@ -135,7 +137,7 @@ def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
         has_same_predecessor = before.segment is known or (before.segment is known.parent and index == known.start)
         how = "with other data" if has_same_predecessor else "behind other entries"
         reason = f"it has entry {index} of term {term} {how} than the leader of that term has written"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(next((holder.last_append() for holder in holders), None),))
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(next((holder.cite_last_append() for holder in holders), None),))
 
 
 def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, entry: Entry) -> None:
@@ -154,21 +156,22 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
         if cluster.declared.setdefault(log, declared) != declared:
             reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
             raise Violation(LOG_MATCHING, node.id, reason)
-    node.members = cluster.declared.get(log) or node.membership()
+    node.members = cluster.declared.get(log) or node.get_membership()
 
 
 def _require_no_pending_change(cluster: FactCluster, node: FactServer, log: Log) -> None:
-    pending = log.last_change()
+    pending = log.find_last_change()
     cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
-    if pending and not quorums.is_chosen(cluster, log.at(pending), in_time=True):
+    if pending and not quorums.is_chosen(cluster, log.take_prefix(pending), in_time=True):
         raise Premature(
-            f"entry {pending} on a majority", lambda _: rules.second_change(cluster, node, pending, node.last_append())
+            f"entry {pending} on a majority",
+            lambda _: rules.explain_second_change(cluster, node, pending, node.cite_last_append()),
         )
 
 
 def update_members(cluster: FactCluster, node: FactServer) -> None:
     """Recompute the node's effective membership after its log or its reported membership has changed."""
-    node.members = cluster.declared_in(node.log) or node.membership()
+    node.members = cluster.find_declared_membership(node.log) or node.get_membership()
 
 
 def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
@@ -197,15 +200,15 @@ def note_held(node: FactServer, log: Log, term: int) -> None:
 # ---- snapshots
 
 
-def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
+def apply_snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     """Check that a snapshot covers only committed entries. It replaces a log that lacks its last entry."""
-    covered = committed_log(cluster, node, fact.index, fact.term)
+    covered = find_committed_log(cluster, node, fact.index, fact.term)
     if fact.voters:
         _require_membership(cluster, node, covered, membership(fact.voters, fact.outgoing))
     is_kept = node.log.has_prefix(covered)
-    members = cluster.membership_after(covered) if fact.voters is None else membership(fact.voters, fact.outgoing)
+    members = cluster.find_membership_after(covered) if fact.voters is None else membership(fact.voters, fact.outgoing)
     if members is not None and (not is_kept or fact.index > (node.applied or 0)):
-        cluster.show_membership(node, members)
+        cluster.set_membership(node, members)
     if not is_kept:
         node.durable.replace(covered)
         node.log = covered
@@ -222,29 +225,29 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     if not cluster.defers_writes:
         store(cluster, node, node.log)
     elif fact.write is not None:
-        node.unstored_logs.append((node.unstored_write(fact.write), node.log))
+        node.unstored_logs.append((node.validate_write_number(fact.write), node.log))
     forget_compacted(cluster, fact.index)
 
 
 def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, own: Membership) -> None:
     """A snapshot has the membership as of its last entry (Raft paper, section 7)."""
-    change = covered.last_change()
-    expected = cluster.membership_after(covered)
+    change = covered.find_last_change()
+    expected = cluster.find_membership_after(covered)
     if expected is None:
         return
     cluster.checked.add(CONFIG_CHANGE.id)
     if own != expected:
-        voters = f"the voters {shown(*own)}, but entry {change} has made them {shown(*expected)}"
+        voters = f"the voters {format_voters(*own)}, but entry {change} has made them {format_voters(*expected)}"
         raise Violation(CONFIG_CHANGE, node.id, f"it has a snapshot of entry {covered.last} with {voters}")
 
 
-def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
+def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
     """Return the committed log that ends with an entry. Raise Premature if it is unknown, or not known to be committed."""
     if index <= cluster.committed.last:
-        log = cluster.committed.at(index)
-        if log.last_term() not in (None, term):
-            reason = f"it takes entry {index} of term {term} for committed, but that of term {log.last_term()} is committed"
-            raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.last_committed(),))
+        log = cluster.committed.take_prefix(index)
+        if log.get_last_term() not in (None, term):
+            reason = f"it takes entry {index} of term {term} for committed, but that of term {log.get_last_term()} is committed"
+            raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.cite_last_commit(),))
         return log
     segment = cluster.segments.get(term)
     if segment is None or not segment.start <= index <= segment.last:
@@ -255,17 +258,17 @@ def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int)
     return Log(segment, index)
 
 
-def first_snapshot(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
+def resolve_first_snapshot(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
     """Return the log of the snapshot with which a node first starts. The snapshot may be older than the trace."""
     if cluster.snapshot_before is None and not cluster.segments:
-        cluster.snapshot_before = cluster.stored_before(node.id, index)
+        cluster.snapshot_before = cluster.resolve_initial_snapshot(node.id, index)
         cluster.snapshot_before.segment.learn_term(index, term)
     if cluster.snapshot_before is not None and index < cluster.snapshot_before.last:
-        raise _different_beginnings(node)
-    return committed_log(cluster, node, index, term)
+        raise _explain_different_starts(node)
+    return find_committed_log(cluster, node, index, term)
 
 
-def _different_beginnings(node: FactServer) -> CannotBeJudged:
+def _explain_different_starts(node: FactServer) -> CannotBeJudged:
     return CannotBeJudged(
         f"base: expected node {node.id} to start with the same snapshot as the others, or with nothing: "
         "the trace must begin with the cluster's first start"
@@ -286,9 +289,9 @@ def forget_compacted(cluster: FactCluster, through: int) -> None:
 def forget_lost(cluster: FactCluster, node: FactServer) -> None:
     """Forget the entries that a crashed leader has lost and no other node has. It may write others in the same term."""
     segment = node.log.segment
-    if not cluster.defers_writes or segment.term is None or not rules.has_led(cluster, node, segment.term):
+    if not cluster.defers_writes or segment.term is None or not rules.was_elected(cluster, node, segment.term):
         return
-    others = (common_prefix(other.log, node.log) for other in cluster.nodes.values() if other is not node)
+    others = (measure_common_prefix(other.log, node.log) for other in cluster.nodes.values() if other is not node)
     last = max(*others, *(holder.held.get(segment.term, 0) for holder in cluster.nodes.values()), 0)
     if last < segment.start:
         del cluster.segments[segment.term]

@@ -13,10 +13,10 @@ from collections.abc import Iterable
 
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature
 from kubeproof.conformance.systems.raft.facts.lines import Config
-from kubeproof.conformance.systems.raft.paper.cluster import NOBODY
+from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, ONE_CHANGE_AT_A_TIME
 from kubeproof.conformance.systems.raft.trace.violation import Violation
 
@@ -27,7 +27,7 @@ def list_for_election(cluster: FactCluster, node: FactServer) -> list[Membership
     """Return the memberships by which a candidate may count its votes, or none if the facts do not tell."""
     options = [node.members]
     if Config in cluster.hooks:
-        options.append(node.membership())
+        options.append(node.get_membership())
     return _keep_known(cluster, options, node.log)
 
 
@@ -37,8 +37,8 @@ def list_for_commit(cluster: FactCluster, entry: Log) -> list[Membership]:
     No other node's membership matters: a follower's may be older or newer.
     """
     segment = entry.segment
-    stated = cluster.declared_in(entry)
-    options = [stated or NOBODY]
+    stated = cluster.find_declared_membership(entry)
+    options = [stated or UNKNOWN_MEMBERSHIP]
     if stated is None or Config in cluster.hooks:
         for leader in _find_leaders(cluster, segment.term or 0):
             options += leader.list_memberships_since(entry)
@@ -46,11 +46,11 @@ def list_for_commit(cluster: FactCluster, entry: Log) -> list[Membership]:
         # A sole voter of hashicorp/raft commits the entry that adds a second one alone (appendConfigurationEntry).
         for leader in _find_leaders(cluster, segment.term or 0):
             alone = Membership((leader.id,), ())
-            if _find_membership(cluster, leader, entry.at(entry.last - 1)) == alone:
+            if _find_membership(cluster, leader, entry.take_prefix(entry.last - 1)) == alone:
                 options.append(alone)
     # The leader may have appended the next change meanwhile. The one after that has to wait for this entry's commit.
-    for index, _ in Log(segment, segment.last).changes_after(entry.last)[:1]:
-        options.append(cluster.declared.get(Log(segment, index), NOBODY))
+    for index, _ in Log(segment, segment.last).list_changes_after(entry.last)[:1]:
+        options.append(cluster.declared.get(Log(segment, index), UNKNOWN_MEMBERSHIP))
     return _keep_known(cluster, options, entry)
 
 
@@ -58,36 +58,36 @@ def _find_leaders(cluster: FactCluster, term: int) -> Iterable[FactServer]:
     """Return the leader of a term or, without a fact about it, the nodes that may have been elected."""
     if reign := cluster.reigns.get(term):
         return (cluster.nodes[reign.leader],)
-    candidates = [node for node in cluster.nodes.values() if cluster.vote_of(node.id, term) == node.id]
+    candidates = [node for node in cluster.nodes.values() if cluster.get_stored_vote(node.id, term) == node.id]
     return candidates or cluster.nodes.values()
 
 
 def _keep_known(cluster: FactCluster, options: list[Membership], log: Log) -> list[Membership]:
     """Drop the unknown memberships. If none is left and no entry has changed the voters, use those that nodes started with."""
-    known = [members for members in options if members != NOBODY]
-    if known or log.last_change():
+    known = [members for members in options if members != UNKNOWN_MEMBERSHIP]
+    if known or log.find_last_change():
         return known
-    return [node.first_members for node in cluster.nodes.values() if node.first_members != NOBODY]
+    return [node.first_members for node in cluster.nodes.values() if node.first_members != UNKNOWN_MEMBERSHIP]
 
 
 def require_voter(cluster: FactCluster, node: FactServer) -> None:
     """Require that a new leader is a voter, or was one before a change that it may have to commit (Raft thesis, 4.2.2)."""
-    change = node.log.last_change()
-    if change and Config not in cluster.hooks and cluster.declared_in(node.log) is None:
+    change = node.log.find_last_change()
+    if change and Config not in cluster.hooks and cluster.find_declared_membership(node.log) is None:
         return
     options = [*list_for_election(cluster, node), *node.list_memberships_since(node.log)]
     if change > node.commit:
-        options.append(_find_membership(cluster, node, node.log.at(change - 1)))
+        options.append(_find_membership(cluster, node, node.log.take_prefix(change - 1)))
     voters = {voter for members in options for half in members for voter in half}
     if voters and node.id not in voters:
-        reason = f"it becomes leader, but is none of the voters {shown(*options[0])}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.last_append(),))
+        reason = f"it becomes leader, but is none of the voters {format_voters(*options[0])}"
+        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))
 
 
 def _find_membership(cluster: FactCluster, node: FactServer, log: Log) -> Membership:
     """Return the membership at the end of a part of the node's log, or NOBODY if it is not known."""
-    if log.last_change():
-        return cluster.membership_after(log) or NOBODY
+    if log.find_last_change():
+        return cluster.find_membership_after(log) or UNKNOWN_MEMBERSHIP
     return node.first_members
 
 
@@ -109,26 +109,26 @@ def require_entry_follows(cluster: FactCluster, node: FactServer, before: Log, n
     _require_succession(cluster, node, _find_membership(cluster, node, before), new)
 
 
-def require_shown_follows(cluster: FactCluster, node: FactServer, new: Membership) -> None:
+def require_reported_follows(cluster: FactCluster, node: FactServer, new: Membership) -> None:
     """Raise Premature unless the membership that a node reports can follow its current one."""
     # A snapshot may take a follower to any membership that another node has had.
     is_restored = node.role != "StateLeader" and new in cluster.known_memberships
     if not is_restored and not cluster.is_bootstrap(node.log):
-        _require_succession(cluster, node, node.membership(), new)
+        _require_succession(cluster, node, node.get_membership(), new)
 
 
 def _require_succession(cluster: FactCluster, node: FactServer, old: Membership, new: Membership) -> None:
-    if old == NOBODY:
+    if old == UNKNOWN_MEMBERSHIP:
         return
     cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
     if can_follow(old, new):
         return
     reason = (
-        f"it changes the voters from {shown(*old)} to {shown(*new)} in one step: "
+        f"it changes the voters from {format_voters(*old)} to {format_voters(*new)} in one step: "
         "expected a change of one voter, or a joint membership that has the old voters as one half"
     )
     violation = Violation(ONE_CHANGE_AT_A_TIME, node.id, reason)
-    raise Premature(f"the changes that lead to the voters {shown(*new)}", lambda _: violation)
+    raise Premature(f"the changes that lead to the voters {format_voters(*new)}", lambda _: violation)
 
 
 def require_kept(cluster: FactCluster, node: FactServer, log: Log, own: Membership) -> None:
@@ -136,8 +136,9 @@ def require_kept(cluster: FactCluster, node: FactServer, log: Log, own: Membersh
 
     The result of an entry with `changes` is exempt, since the crash may have come before its fact was printed.
     """
-    if NOBODY in (own, node.membership()) or own in cluster.known_memberships:
+    if UNKNOWN_MEMBERSHIP in (own, node.get_membership()) or own in cluster.known_memberships:
         return
-    if not log.last_change() or cluster.declared_in(log) is not None:
-        reason = f"it restarts with the voters {shown(*own)} instead of {shown(*node.members)}, and no entry has changed them so"
-        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.last_append(),))
+    if not log.find_last_change() or cluster.find_declared_membership(log) is not None:
+        former = format_voters(*node.members)
+        reason = f"it restarts with the voters {format_voters(*own)} instead of {former}, and no entry has changed them so"
+        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))

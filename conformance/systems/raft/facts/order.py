@@ -21,10 +21,10 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts import damage, lines, steps
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, Premature
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
-from kubeproof.conformance.systems.raft.trace.times import seconds
+from kubeproof.conformance.systems.raft.trace.times import parse_timestamp
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
-_LOOK_BEHIND = 1000
+_LOOKAHEAD = 1000
 """How many facts after a violation are read to find out whether the trace is damaged."""
 _ENTRIES_AHEAD = 256
 """Without a clock, how many entries a node may get ahead of the others, so that their entries are not forgotten too early."""
@@ -32,7 +32,7 @@ LINE_BITS = 40
 """A fact's number has its line in this many low bits, and the index of its file above them."""
 
 
-def line_of(number: int) -> int:
+def extract_line(number: int) -> int:
     """Return the line within its file of the fact with this number."""
     return number & ((1 << LINE_BITS) - 1)
 
@@ -63,10 +63,10 @@ class Order:
         self._times: dict[lines.Id, float] = {}
         self._goes_back: tuple[int, lines.Fact] | None = None
 
-    def _time(self, number: int, fact: lines.Fact) -> float:
+    def _track_time(self, number: int, fact: lines.Fact) -> float:
         """Return the time of a fact, or else that of the node's previous fact. Remember the first time that goes backwards."""
         last = self._times.get(fact.node, -inf)
-        if fact.time is None or isnan(time := seconds(fact.time)):
+        if fact.time is None or isnan(time := parse_timestamp(fact.time)):
             if last == -inf and self._merges:
                 self.cluster.has_real_order = False
             return last
@@ -75,33 +75,33 @@ class Order:
         self._times[fact.node] = time
         return time
 
-    def _failure(self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged) -> Failure:
+    def _build_failure(self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged) -> Failure:
         # Threads read the clock before they take the lock of a file. If the file is ordered, its times prove nothing against it.
         if self._goes_back is None or self.is_exact or not isinstance(error, Violation):
             return Failure(number, fact, error)
         reason = "time: expected the facts of a node in the order of their times, but this one is older than the one before"
         return Failure(*self._goes_back, CannotBeJudged(f"{reason}; print them under one lock, or sort them"))
 
-    def _reviewed(
+    def _review_error(
         self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged, following: Sequence[damage.Numbered]
     ) -> Failure:
         """Return the failure to report: the given error, unless the following facts reveal that the trace is damaged."""
         node = self.cluster.nodes.get(error.node) if isinstance(error, Violation) else None
         if node is not None and not isinstance(fact, lines.Start | lines.Append | lines.Snapshot):
             own_facts = [numbered for numbered in following if str(numbered[1].node) == node.id]
-            if gap := damage.next_gap(node, own_facts):
+            if gap := damage.find_next_gap(node, own_facts):
                 return Failure(*gap[0], gap[1])
             if (
                 isinstance(fact, lines.Apply)
                 and not self.is_exact
-                and (late := damage.late_apply(node, (number, fact), own_facts))
+                and (late := damage.find_delayed_apply(node, (number, fact), own_facts))
             ):
                 early = node.applied_line if late == number else number
-                return Failure(early, fact, damage.out_of_order("the apply of an earlier entry", line_of(late)))
+                return Failure(early, fact, damage.explain_out_of_order("the apply of an earlier entry", extract_line(late)))
         if not self._merges:  # what comes too early may be the fact itself
             for numbered in following:
-                self._time(*numbered)
-        return self._failure(number, fact, error)
+                self._track_time(*numbered)
+        return self._build_failure(number, fact, error)
 
     # ---- one file
 
@@ -116,29 +116,31 @@ class Order:
                 count += 1
                 cluster.line = line
                 if fact.time is not None:
-                    self._time(line, fact)
+                    self._track_time(line, fact)
                 node = cluster.running.get(fact.node)
                 if node is None:
-                    steps.take(cluster, fact)
+                    steps.check_fact(cluster, fact)
                 else:
                     table[type(fact)](cluster, node, fact)
         except Premature as premature:
-            raise self._search(line, fact, premature, facts) from None
+            raise self._search_for_cause(line, fact, premature, facts) from None
         except (Violation, CannotBeJudged) as error:
-            raise self._reviewed(line, fact, error, _first(facts)) from None
+            raise self._review_error(line, fact, error, _read_ahead(facts)) from None
         finally:
             self.count = count
 
-    def _search(self, line: int, fact: lines.Fact, premature: Premature, rest: Iterator[tuple[int, lines.Fact]]) -> Failure:
+    def _search_for_cause(
+        self, line: int, fact: lines.Fact, premature: Premature, rest: Iterator[tuple[int, lines.Fact]]
+    ) -> Failure:
         """Search the rest of the file for a fact's missing cause. If it comes later, blame the file instead of the library."""
         cluster = self.cluster
         error = premature.explain(())
         if self.is_exact:
-            return self._failure(line, fact, error)
+            return self._build_failure(line, fact, error)
         latest = inf if self.skew is None or fact.time is None else self._times.get(fact.node, inf) + self.skew
         ignored: set[lines.Id] = set()
         for later_line, later in rest:
-            if later.node in ignored or isinstance(later, lines.Apply) or self._time(later_line, later) > latest:
+            if later.node in ignored or isinstance(later, lines.Apply) or self._track_time(later_line, later) > latest:
                 continue
             if later.node == fact.node and not _completes_write(later, fact):
                 if isinstance(later, lines.Start | lines.Crash):
@@ -146,7 +148,7 @@ class Order:
                 continue
             cluster.line = later_line
             try:
-                steps.take(cluster, later)
+                steps.check_fact(cluster, later)
             except CannotBeJudged as lack:
                 return Failure(later_line, later, lack)
             except (Premature, Violation):
@@ -157,9 +159,9 @@ class Order:
             cluster.line = line
             with suppress(Premature):
                 with suppress(Violation, CannotBeJudged):
-                    steps.take(cluster, fact)
-                return Failure(line, fact, damage.out_of_order(premature.needs, later_line))
-        return self._failure(line, fact, error)
+                    steps.check_fact(cluster, fact)
+                return Failure(line, fact, damage.explain_out_of_order(premature.needs, later_line))
+        return self._build_failure(line, fact, error)
 
     # ---- several files
 
@@ -181,11 +183,11 @@ class Order:
         except Failure as failure:
             following = [queued[1:] for queue in waiting.values() for queued in queue.facts]
             for file in files:
-                following += [file.next[1:], *((file.first + line, fact) for line, fact in _first(file.facts))]
+                following += [file.next[1:], *((file.first + line, fact) for line, fact in _read_ahead(file.facts))]
             following = [numbered for numbered in following if numbered[0] != failure.number]
-            raise self._reviewed(failure.number, failure.fact, failure.error, following) from None
+            raise self._review_error(failure.number, failure.fact, failure.error, following) from None
         if waiting:
-            raise self._never(waiting)
+            raise self._explain_missing_cause(waiting)
 
     def _advance(self, file: _File, waiting: dict[str, _Waiting]) -> bool:
         """Check a file's next facts while their sort key stays the same and none has to wait. Return whether the file has
@@ -209,7 +211,7 @@ class Order:
         number = file.first + found[0]
         fact = found[1]
         file.node = str(fact.node)
-        file.next = _Numbered(self._time(number, fact), number, fact)
+        file.next = _Numbered(self._track_time(number, fact), number, fact)
         node = self.cluster.nodes.get(file.node)
         if node is None:
             file.key = file.next.time, fact.term if isinstance(fact, lines.Start) else 0, 0
@@ -220,11 +222,11 @@ class Order:
     def _try(self, numbered: _Numbered) -> Premature | None:
         self.cluster.line = numbered.number
         try:
-            steps.take(self.cluster, numbered.fact)
+            steps.check_fact(self.cluster, numbered.fact)
         except Premature as premature:
             return premature
         except (Violation, CannotBeJudged) as error:
-            raise self._failure(numbered.number, numbered.fact, error) from None
+            raise self._build_failure(numbered.number, numbered.fact, error) from None
         self.count += 1
         return None
 
@@ -245,9 +247,9 @@ class Order:
         """Fail if a fact has waited for longer than the clock skew, since a cause cannot be later than its effect."""
         for node, queue in waiting.items():
             if -inf < queue.facts[0].time < now - (self.skew or 0):
-                raise self._never({node: queue}, waiting)
+                raise self._explain_missing_cause({node: queue}, waiting)
 
-    def _never(self, waiting: dict[str, _Waiting], others: Container[str] = ()) -> Failure:
+    def _explain_missing_cause(self, waiting: dict[str, _Waiting], others: Container[str] = ()) -> Failure:
         """Return the failure for facts whose cause never comes. Prefer a damaged trace to a violation, then the earliest."""
         failures = []
         for queue in waiting.values():
@@ -261,7 +263,7 @@ class Order:
                 if other.up and other.term <= term and other.id not in waiting and other.id not in others
                 if last.get(other.id, -inf) <= time + (self.skew or 0)
             ]
-            failures.append((time, self._failure(number, fact, queue.premature.explain(incomplete))))
+            failures.append((time, self._build_failure(number, fact, queue.premature.explain(incomplete))))
         return min(failures, key=lambda timed: (isinstance(timed[1].error, Violation), timed[0]))[1]
 
 
@@ -272,11 +274,11 @@ def _completes_write(later: lines.Fact, fact: lines.Fact) -> bool:
     return isinstance(later, lines.Stored)
 
 
-def _first(facts: Iterator[damage.Numbered]) -> list[damage.Numbered]:
+def _read_ahead(facts: Iterator[damage.Numbered]) -> list[damage.Numbered]:
     """Read the next facts, up to the limit or a damaged line."""
     first: list[damage.Numbered] = []
     with suppress(InvalidInput):
-        first.extend(islice(facts, _LOOK_BEHIND))
+        first.extend(islice(facts, _LOOKAHEAD))
     return first
 
 

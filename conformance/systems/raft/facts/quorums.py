@@ -3,7 +3,7 @@
 If the trace has messages, the votes and acknowledgements that the leader received are counted. Otherwise, what the nodes have
 stored is counted. A "holder" of an entry is a node that has stored it, and a log is "chosen" if a leader can have committed it.
 
-A missing majority raises `Premature`, since the other nodes' facts may not have been read yet. If they never come, `_blame`
+A missing majority raises `Premature`, since the other nodes' facts may not have been read yet. If they never come, `_blame_trace`
 decides whether an incomplete trace can explain that. Only otherwise is it a violation.
 """
 
@@ -53,12 +53,13 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
             cluster.assumptions += 1
             return
 
-    def violation() -> Violation:
-        return safety.too_few_votes(node, options[0], tuple(sorted(voters)), votes.values())
+    def build_violation() -> Violation:
+        return safety.explain_too_few_votes(node, options[0], tuple(sorted(voters)), votes.values())
 
     needs = f"the votes of a majority in term {term}"
     raise Premature(
-        needs, lambda incomplete: _blame(cluster, node, options, voters, incomplete, needs, "become leader") or violation()
+        needs,
+        lambda incomplete: _blame_trace(cluster, node, options, voters, incomplete, needs, "become leader") or build_violation(),
     )
 
 
@@ -66,7 +67,7 @@ def _counts_own_vote(cluster: FactCluster, node: FactServer, term: int, options:
     """A candidate's own vote counts once it is stored, as any other: else a restart lets it vote again in the same term."""
     if Vote not in cluster.hooks or term in node.unnamed_votes:
         return True
-    if stored := cluster.vote_of(node.id, term):
+    if stored := cluster.get_stored_vote(node.id, term):
         return stored == node.id
     # A sole voter has no rival. In tikv's raft it is leader before its vote is written.
     return any(is_quorum((node.id,), members) for members in options)
@@ -83,11 +84,11 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
     segment = node.log.segment
     if segment.term != term or index < segment.start:
         # It may print late what it has learnt from an earlier leader.
-        if _is_chosen(cluster, node.log.at(index), in_time=True):
+        if _is_chosen(cluster, node.log.take_prefix(index), in_time=True):
             return False
-        raise _older_term(cluster, node, index)
+        raise _explain_older_term(cluster, node, index)
     if RECEIVED_ACKNOWLEDGEMENTS in cluster.hooks:
-        holders = _acknowledging(node, index)
+        holders = _find_acknowledgers(node, index)
         if node.held.get(term, 0) >= index:
             holders.add(node.id)
     else:
@@ -97,11 +98,11 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
                 holders.add(other.id)
     voters = node.members.voters
     if node.members.outgoing or 2 * len(holders.intersection(voters)) <= len(voters):  # the usual case needs no others
-        options = memberships.list_for_commit(cluster, node.log.at(index))
+        options = memberships.list_for_commit(cluster, node.log.take_prefix(index))
         if not options:
             return True
         if not any(is_quorum(holders, members) for members in options):
-            raise _too_few_holders(cluster, node, node.log.at(index), options, holders)
+            raise _explain_too_few_holders(cluster, node, node.log.take_prefix(index), options, holders)
     cluster.checked.add(COMMIT_QUORUM.id)
     return True
 
@@ -112,7 +113,7 @@ def require_chosen(cluster: FactCluster, node: FactServer, log: Log) -> None:
         cluster.assumptions += 1
     elif not _is_chosen(cluster, log, in_time=False):
         options = memberships.list_for_commit(cluster, log)
-        raise _too_few_holders(cluster, node, log, options, _holders(cluster, log, in_time=False))
+        raise _explain_too_few_holders(cluster, node, log, options, _find_holders(cluster, log, in_time=False))
 
 
 def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> None:
@@ -125,7 +126,7 @@ def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> No
 
     def explain(_incomplete: Container[str]) -> Violation:
         reason = f"it starts with the entries up to {index} applied, but no quorum has stored entry {index}"
-        return Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(), cluster.last_committed()))
+        return Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(), cluster.cite_last_commit()))
 
     raise Premature(f"entry {index} on a majority", explain)
 
@@ -148,7 +149,7 @@ def _is_chosen(cluster: FactCluster, log: Log, *, in_time: bool) -> bool:
 
 def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
     """Return whether the leader that wrote an entry can have counted a quorum for it. Assume so if its voters are unknown."""
-    holders = _holders(cluster, entry, in_time=in_time)
+    holders = _find_holders(cluster, entry, in_time=in_time)
     if cluster.settled is not None:  # Most entries count by the same membership as the one before.
         first, members = cluster.settled
         if entry.segment is first.segment and entry.last >= first.last and is_quorum(holders, members):
@@ -156,13 +157,13 @@ def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
     options = memberships.list_for_commit(cluster, entry)
     if not any(is_quorum(holders, option) for option in options):
         return not options
-    if len({*options}) == 1 and entry.segment.last_change(entry.segment.last) <= entry.last:
+    if len({*options}) == 1 and entry.segment.find_last_change(entry.segment.last) <= entry.last:
         cluster.settled = entry, options[0]
     cluster.checked.add(COMMIT_QUORUM.id)
     return True
 
 
-def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
+def _find_holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
     """Return the nodes that have stored a log's last entry. The leader, too, counts only once it is durable (etcd#14370)."""
     term = log.segment.term
     index = log.last
@@ -173,29 +174,32 @@ def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
     }
 
 
-def _acknowledging(node: FactServer, index: int) -> set[str]:
+def _find_acknowledgers(node: FactServer, index: int) -> set[str]:
     return {peer for peer, (matched, _) in node.matched.items() if matched >= index}
 
 
-def _older_term(cluster: FactCluster, node: FactServer, index: int) -> Premature:
-    evidence = cluster.elected(node.term), node.last_commit()
-    return Premature(f"the commit of entry {index}", lambda _: safety.older_term_counted(node, index, evidence))
+def _explain_older_term(cluster: FactCluster, node: FactServer, index: int) -> Premature:
+    evidence = cluster.cite_election(node.term), node.cite_last_commit()
+    return Premature(f"the commit of entry {index}", lambda _: safety.explain_older_term_commit(node, index, evidence))
 
 
-def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]) -> Premature:
-    def violation() -> Violation:
+def _explain_too_few_holders(
+    cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]
+) -> Premature:
+    def build_violation() -> Violation:
         members = options[0]
         others = (cluster.nodes[voter] for voter in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
-        shown = safety.acknowledgements(node) or [*filter(None, (other.last_append() for other in others))]
-        return safety.too_few_holders(node, members, log.last, holders, shown)
+        shown = safety.cite_acknowledgements(node) or [*filter(None, (other.cite_last_append() for other in others))]
+        return safety.explain_too_few_holders(node, members, log.last, holders, shown)
 
     needs = f"entry {log.last} on a majority"
     return Premature(
-        needs, lambda incomplete: _blame(cluster, node, options, holders, incomplete, needs, "committed") or violation()
+        needs,
+        lambda incomplete: _blame_trace(cluster, node, options, holders, incomplete, needs, "committed") or build_violation(),
     )
 
 
-def _blame(
+def _blame_trace(
     cluster: FactCluster,
     node: FactServer,
     options: list[Membership],
@@ -209,7 +213,7 @@ def _blame(
     leader = node.id if reign is None else reign.leader
     lacks_own_write = any(is_quorum({*supporters, leader}, option) for option in options)
 
-    def is_silent(name: str) -> bool:
+    def has_stored_nothing(name: str) -> bool:
         """Return whether an expected node has stored nothing. For a node that joins later, that would be normal."""
         other = cluster.nodes.get(name)
         return other is not None and name in cluster.expected and not other.held and not other.durable.term
@@ -218,7 +222,7 @@ def _blame(
         (lambda voter: voter not in cluster.nodes, "has no facts: give the files of all nodes, with --merge"),
         (lambda voter: voter in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
         (
-            lambda voter: is_silent(voter) and not lacks_own_write,
+            lambda voter: has_stored_nothing(voter) and not lacks_own_write,
             "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; "
             f"if they are connected, the library has a bug: node {node.id} has {action} without a quorum",
         ),
@@ -228,8 +232,8 @@ def _blame(
             lacking = sorted(voter for voter in {*members.voters, *members.outgoing} - supporters if is_cause(voter))
             if is_quorum({*supporters, *lacking}, members):
                 return CannotBeJudged(f"expected {needs}, but node {lacking[0]} {advice}")
-    change = node.log.last_change()
-    if change and Config not in cluster.hooks and node.log.at(change) not in cluster.declared:
+    change = node.log.find_last_change()
+    if change and Config not in cluster.hooks and node.log.take_prefix(change) not in cluster.declared:
         return CannotBeJudged(
             f"expected {needs}, but no fact contains the membership after entry {change}: the hook for config is probably missing"
         )

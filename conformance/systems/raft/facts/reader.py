@@ -13,7 +13,7 @@ from typing import cast
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import leading_object
+from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Receive, Send, Version
@@ -30,13 +30,13 @@ class FactReader(LineDecoder[Fact]):
         self.versions: set[tuple[bool, float | None]] = set()
         self.remark = ""
         self._error: InvalidInput | None = None
-        rest = chain.from_iterable(self._numbered(blocks, limits))
+        rest = chain.from_iterable(self._read_batches(blocks, limits))
         ahead = list(islice(rest, LOOK_AHEAD))
         self.hooks: set[object] = {type(fact) for _, fact in ahead}
         self.hooks |= {(type(fact), fact.message.type) for _, fact in ahead if isinstance(fact, Send | Receive)}
-        self.facts: Iterator[tuple[int, Fact]] = chain(iter(ahead), rest, self._end())
+        self.facts: Iterator[tuple[int, Fact]] = chain(iter(ahead), rest, self._raise_deferred_error())
 
-    def _numbered(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[Iterator[tuple[int, Fact]]]:
+    def _read_batches(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[Iterator[tuple[int, Fact]]]:
         try:
             for block in blocks:
                 limits.check()
@@ -48,7 +48,7 @@ class FactReader(LineDecoder[Fact]):
         except InvalidInput as error:  # the facts before it are checked first
             self._error = error
 
-    def _end(self) -> Iterator[tuple[int, Fact]]:
+    def _raise_deferred_error(self) -> Iterator[tuple[int, Fact]]:
         if self._error is not None:
             raise self._error
         yield from ()
@@ -73,7 +73,7 @@ class FactReader(LineDecoder[Fact]):
         try:
             return super().decode_line(line, number)
         except InvalidInput:
-            record, text = leading_object(line)
+            record, text = parse_leading_object(line)
             if record is None:
                 raise
         if record.get("kubeproof") == "raft-facts":

@@ -7,23 +7,23 @@ from __future__ import annotations
 
 from kubeproof.conformance.systems.raft.facts import lines
 from kubeproof.conformance.systems.raft.facts.cluster import membership
-from kubeproof.conformance.systems.raft.facts.steps import as_in_a_run
-from kubeproof.conformance.systems.raft.paper.durable import with_vote
-from kubeproof.conformance.systems.raft.paper.sentences import received, sent
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.facts.steps import convert_message
+from kubeproof.conformance.systems.raft.paper.durable import describe_vote
+from kubeproof.conformance.systems.raft.paper.sentences import describe_receive, describe_send
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 
 
-def fact_sentence(fact: lines.Fact, *, has_run: bool) -> str:
+def describe_fact(fact: lines.Fact, *, has_run: bool) -> str:
     """Return the sentence for a fact. `has_run` says whether the node has started before."""
     if isinstance(fact, lines.Start):
         last = fact.base + len(fact.entries or ())
-        vote = with_vote(lines.voted_for(fact.vote))
+        vote = describe_vote(lines.normalize_vote(fact.vote))
         log = f"its last log index is {last}" if last else "its log is empty"
         return f"node {fact.node} {'restarts' if has_run else 'starts'} in term {fact.term} {vote}, and {log}"
-    return f"node {fact.node} {_deed(fact)}"
+    return f"node {fact.node} {_describe_action(fact)}"
 
 
-def _deed(fact: lines.Fact) -> str:
+def _describe_action(fact: lines.Fact) -> str:
     match fact:
         case lines.Term():
             return f"enters term {fact.term}"
@@ -44,11 +44,11 @@ def _deed(fact: lines.Fact) -> str:
         case lines.Snapshot():
             return f"has a snapshot of entry {fact.index} of term {fact.term}"
         case lines.Config():
-            return f"takes the voters {shown(*membership(fact.voters, fact.outgoing))}"
+            return f"takes the voters {format_voters(*membership(fact.voters, fact.outgoing))}"
         case lines.Send():
-            return sent(as_in_a_run(fact.message))
+            return describe_send(convert_message(fact.message))
         case lines.Receive():
-            return received(as_in_a_run(fact.message))
+            return describe_receive(convert_message(fact.message))
         case lines.Panic():
             return "panics"
     return "has stored what it has written"

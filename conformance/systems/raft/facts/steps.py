@@ -17,13 +17,13 @@ from kubeproof.conformance.systems.raft.facts import damage, lines, logs, member
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
 from kubeproof.conformance.systems.raft.paper import messages, rules
 from kubeproof.conformance.systems.raft.trace import safety
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, MONOTONE_COMMIT, MONOTONE_TERM
 from kubeproof.conformance.systems.raft.trace.raft_events import Message, MessageType
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
 
 
-def take(cluster: FactCluster, fact: lines.Fact) -> None:
+def check_fact(cluster: FactCluster, fact: lines.Fact) -> None:
     """Check one fact and apply it. Raises Violation, CannotBeJudged or Premature."""
     if isinstance(fact, lines.Start):
         _start(cluster, fact)
@@ -49,12 +49,12 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
     is_first = name not in cluster.nodes
     node = FactServer(name, cluster.empty) if is_first else cluster.nodes[name]
     node.up = False
-    log = _stored_log(cluster, node, fact, is_first=is_first)
+    log = _build_stored_log(cluster, node, fact, is_first=is_first)
     if not is_first:
         cluster.checked.add(DURABLE_STATE.id)
-        node.durable.require_vote(fact.term, _stored_vote(node, fact))
+        node.durable.require_vote(fact.term, _resolve_stored_vote(node, fact))
         if not log.has_prefix(node.durable.log):
-            raise node.durable.lost_entries(common_prefix(log, node.durable.log))
+            raise node.durable.explain_lost_entries(measure_common_prefix(log, node.durable.log))
     if fact.commit > log.last:
         raise Violation(DURABLE_STATE, name, f"it starts with commit index {fact.commit}, which is beyond its log")
     members = membership(fact.voters, fact.outgoing)
@@ -66,22 +66,22 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
     else:
         known_committed = max(known_committed, fact.applied)
     if known_committed > cluster.committed.last and not is_first:
-        quorums.require_chosen(cluster, node, log.at(known_committed))
+        quorums.require_chosen(cluster, node, log.take_prefix(known_committed))
     if not is_first and not log.has_prefix(node.log):
         logs.store(cluster, node, log)
         logs.forget_lost(cluster, node)
     if is_first:
         node.first_members = members
-    cluster.show_membership(node, members)
-    _begin(cluster, node, fact, log, known_committed)
+    cluster.set_membership(node, members)
+    _reset_node(cluster, node, fact, log, known_committed)
     if is_first and not cluster.reigns:
         cluster.expected = dict.fromkeys(node.members.voters, cluster.line) | cluster.expected
 
 
-def _stored_vote(node: FactServer, fact: lines.Start) -> str:
+def _resolve_stored_vote(node: FactServer, fact: lines.Start) -> str:
     """Return the vote with which a node starts. If the fact cannot name the candidate, take it from earlier facts."""
     if fact.vote != lines.UNNAMED:
-        return lines.voted_for(fact.vote)
+        return lines.normalize_vote(fact.vote)
     if fact.term == node.term:
         return node.vote
     if fact.term == node.durable.term:
@@ -89,20 +89,20 @@ def _stored_vote(node: FactServer, fact: lines.Start) -> str:
     return ""
 
 
-def _stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start, *, is_first: bool) -> Log:
+def _build_stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start, *, is_first: bool) -> Log:
     if not fact.base:
         base = cluster.empty
     elif is_first:
-        base = logs.first_snapshot(cluster, node, fact.base, fact.base_term)
+        base = logs.resolve_first_snapshot(cluster, node, fact.base, fact.base_term)
     else:
-        base = logs.committed_log(cluster, node, fact.base, fact.base_term)
-    return logs.extended(cluster, node, base, fact.entries or (), None)
+        base = logs.find_committed_log(cluster, node, fact.base, fact.base_term)
+    return logs.extend_log(cluster, node, base, fact.entries or (), None)
 
 
-def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known_committed: int) -> None:
+def _reset_node(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known_committed: int) -> None:
     """Set the node's state to what it has read from its storage."""
     line = cluster.line
-    vote = _stored_vote(node, fact)
+    vote = _resolve_stored_vote(node, fact)
     if fact.vote == lines.UNNAMED and not vote:
         node.unnamed_votes.add(fact.term)
     cluster.nodes[node.id] = cluster.running[fact.node] = node
@@ -135,17 +135,17 @@ def _crash(cluster: FactCluster, node: FactServer, _fact: lines.Crash) -> None:
 
 
 def _panic(_cluster: FactCluster, node: FactServer, fact: lines.Panic) -> None:
-    raise safety.panic(node, fact.reason or "a panic")
+    raise safety.explain_panic(node, fact.reason or "a panic")
 
 
 # ---- terms, votes and roles
 
 
-def _term(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote) -> None:
+def _handle_term(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote) -> None:
     term = fact.term
     if term < node.term:
         reason = f"it goes back from term {node.term} to term {term}"
-        raise Violation(MONOTONE_TERM, node.id, reason, evidence=(node.last_term(),))
+        raise Violation(MONOTONE_TERM, node.id, reason, evidence=(node.cite_last_term(),))
     _enter_term(cluster, node, term)
     if term > node.durable.term:
         _write(cluster, node, fact, "", f"node {node.id} enters term {term}")
@@ -157,9 +157,9 @@ def _enter_term(cluster: FactCluster, node: FactServer, term: int) -> None:
 
 
 def _vote(cluster: FactCluster, node: FactServer, fact: lines.Vote) -> None:
-    candidate = lines.voted_for(fact.vote)
+    candidate = lines.normalize_vote(fact.vote)
     if fact.term >= node.term or not candidate:  # another thread may have raised the term while the vote was written
-        _term(cluster, node, fact)
+        _handle_term(cluster, node, fact)
         rules.vote(cluster, node, candidate)
     if candidate:
         cluster.hooks.add(lines.Vote)
@@ -168,7 +168,7 @@ def _vote(cluster: FactCluster, node: FactServer, fact: lines.Vote) -> None:
 
 
 def _write(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote, vote: str, what: str) -> None:
-    node.unstored.append((node.unstored_write(fact.write), fact.term, vote, Evidence(cluster.line, what)))
+    node.unstored.append((node.validate_write_number(fact.write), fact.term, vote, Evidence(cluster.line, what)))
     if not cluster.defers_writes:
         _store_votes(cluster, node, None)
 
@@ -187,23 +187,23 @@ def _count_vote(cluster: FactCluster, node: FactServer, term: int, vote: str, wh
     safety.count_vote(cluster, term, node.id, vote, where)
 
 
-def _stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
+def _handle_stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
     cluster.defers_writes = True
     if node.unstored:
         _store_votes(cluster, node, fact.write, Evidence(cluster.line, f"node {node.id} has stored that"))
     while node.unstored_logs and (fact.write is None or node.unstored_logs[0][0] <= fact.write):
         _, log = node.unstored_logs.popleft()
         logs.store(cluster, node, log)
-        node.durable.log = log.at(common_prefix(log, node.log))  # a later write may replace it
+        node.durable.log = log.take_prefix(measure_common_prefix(log, node.log))  # a later write may replace it
     if fact.write is None:
-        log = node.log if fact.index is None else node.log.at(min(fact.index, node.log.last))
+        log = node.log if fact.index is None else node.log.take_prefix(min(fact.index, node.log.last))
         if log.last > node.durable.log.last:
             logs.store(cluster, node, log)
     else:
         node.stored_write = fact.write
 
 
-def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
+def _handle_role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
     """Check a change of role. A listener may print a role early or late, so only the role of leader changes the term."""
     term = node.term if fact.term is None else fact.term
     if fact.role != "leader":
@@ -217,18 +217,18 @@ def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
     safety.require_no_other_leader(cluster, node, term)
     if term < node.term:
         return
-    if not rules.has_led(cluster, node, term):
+    if not rules.was_elected(cluster, node, term):
         quorums.require_votes(cluster, node, term)
         memberships.require_voter(cluster, node)
     _enter_term(cluster, node, term)
-    rules.lead(cluster, node)
+    rules.make_leader(cluster, node)
 
 
-def _config(cluster: FactCluster, node: FactServer, fact: lines.Config) -> None:
+def _handle_config(cluster: FactCluster, node: FactServer, fact: lines.Config) -> None:
     cluster.hooks.add(lines.Config)
     members = membership(fact.voters, fact.outgoing)
-    memberships.require_shown_follows(cluster, node, members)
-    cluster.show_membership(node, members)
+    memberships.require_reported_follows(cluster, node, members)
+    cluster.set_membership(node, members)
     logs.update_members(cluster, node)
 
 
@@ -241,7 +241,7 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
         rules.require_commit_not_lower(node, index)
         return
     if index > node.log.last:
-        raise damage.gap(node, index)
+        raise damage.explain_gap(node, index)
     term = cluster.highest_term
     committed = cluster.committed
     # The fast path, which most commits take: the node catches up with what is already known to be committed.
@@ -251,7 +251,7 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
         return
     if index > committed.last:
         if node.role != "StateLeader":
-            quorums.require_chosen(cluster, node, node.log.at(index))
+            quorums.require_chosen(cluster, node, node.log.take_prefix(index))
         elif quorums.require_counted(cluster, node, index):
             term = node.term
             node.superseded.clear()  # They have decided no later commit.
@@ -266,15 +266,15 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     log = node.log
     if index > node.commit:
         if index > log.last and cluster.defers_writes and fact.term is not None:
-            _apply_unwritten(cluster, node, fact, logs.committed_log(cluster, node, index, fact.term))
+            _apply_unwritten(cluster, node, fact, logs.find_committed_log(cluster, node, index, fact.term))
             return
         _apply_beyond_commit(cluster, node, index)
     if index - 1 != node.applied or node.snapshots:
         rules.require_next(node, index)
         node.passed = range((node.applied or 0) + 1, 0 if node.base > (node.applied or 0) else index)
     segment = log.segment
-    if index < segment.start or fact.term != segment.term or not segment.fits(index, fact.data):
-        segment = safety.require_own_entry(node, index, fact.term, fact.data, node.last_append()).segment
+    if index < segment.start or fact.term != segment.term or not segment.match_payload(index, fact.data):
+        segment = safety.require_own_entry(node, index, fact.term, fact.data, node.cite_last_append()).segment
     node.applied = index
     node.applied_line = cluster.line
     # A node that applies its log once more may have a later membership already.
@@ -297,17 +297,17 @@ def _apply_unwritten(cluster: FactCluster, node: FactServer, fact: lines.Apply, 
 def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> None:
     """Check an entry that is applied above the node's commit index. Without a hook for commits, this counts as its commit."""
     if index > node.log.last:
-        raise damage.gap(node, index)
+        raise damage.explain_gap(node, index)
     term = cluster.highest_term
     if index > cluster.committed.last:
-        log = node.log.at(index)
+        log = node.log.take_prefix(index)
         if lines.Commit in cluster.hooks and not cluster.is_bootstrap(log):
             if cluster.has_real_order and quorums.is_chosen(cluster, log):
                 raise CannotBeJudged(
                     f"index: expected a commit of entry {index} before node {node.id} applies it: "
                     "the hook for commit probably prints too late (it may be omitted), or the lines are out of order"
                 )
-            raise safety.applied_too_early(node, index, node.last_append())
+            raise safety.explain_early_apply(node, index, node.cite_last_append())
         if node.role == "StateLeader" and log.segment.term != node.term and not cluster.is_bootstrap(log):
             quorums.require_counted(cluster, node, index)
         else:
@@ -321,7 +321,7 @@ def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> 
 # ---- messages
 
 
-def as_in_a_run(message: lines.Message) -> Message:
+def convert_message(message: lines.Message) -> Message:
     """Convert a fact's message into the type that Runs use, with strings as ids."""
     return Message(
         type=cast(MessageType, message.type),
@@ -335,9 +335,9 @@ def as_in_a_run(message: lines.Message) -> Message:
 
 
 def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
-    if fact.message.type not in messages.JUDGED:
+    if fact.message.type not in messages.CHECKED_TYPES:
         return
-    message = as_in_a_run(fact.message)
+    message = convert_message(fact.message)
     if message.type in messages.FROM_LEADER and lines.Role in cluster.hooks:
         messages.require_leader(cluster, node, message)
     if (
@@ -354,14 +354,14 @@ def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
         and lines.Append not in cluster.hooks
         and message.index > node.log.last
     ):
-        raise damage.gap(node, message.index)
+        raise damage.explain_gap(node, message.index)
     messages.send(cluster, node, message)
 
 
 def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> None:
-    if fact.message.type not in messages.JUDGED:
+    if fact.message.type not in messages.CHECKED_TYPES:
         return
-    message = as_in_a_run(fact.message)
+    message = convert_message(fact.message)
     sender = cluster.nodes.get(message.from_)
     if sender is None or not messages.was_sent(sender, message):
         needs = f"a send of this {message.type} by node {message.from_}"
@@ -373,7 +373,7 @@ def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> Non
                 )
             if (lines.Send, message.type) not in cluster.hooks:
                 return CannotBeJudged(f"expected {needs}: the hook for send is probably missing")
-            return messages.never_sent(node, message)
+            return messages.explain_never_sent(node, message)
 
         raise Premature(needs, explain)
     messages.receive(cluster, node, sender, message)
@@ -381,15 +381,15 @@ def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> Non
 
 STEPS: Mapping[type, Callable[[FactCluster, FactServer, Any], None]] = {
     lines.Start: lambda cluster, _, fact: _start(cluster, fact),
-    lines.Term: _term,
+    lines.Term: _handle_term,
     lines.Vote: _vote,
-    lines.Role: _role,
+    lines.Role: _handle_role,
     lines.Append: logs.append,
-    lines.Stored: _stored,
+    lines.Stored: _handle_stored,
     lines.Commit: _commit,
     lines.Apply: _apply,
-    lines.Snapshot: logs.snapshot,
-    lines.Config: _config,
+    lines.Snapshot: logs.apply_snapshot,
+    lines.Config: _handle_config,
     lines.Crash: _crash,
     lines.Panic: _panic,
     lines.Send: _send,

@@ -64,36 +64,36 @@ class InteractionSuite:
         return output.take() or "ok"
 
 
-def _first(directive: Directive) -> str:
+def _get_first_argument(directive: Directive) -> str:
     if not directive.arguments:
         raise BadDirective("an argument is missing")
     return directive.arguments[0].key
 
 
-def _first_node(environment: Environment, directive: Directive) -> Node:
-    return environment.node(scan_signed(_first(directive)))
+def _parse_first_node(environment: Environment, directive: Directive) -> Node:
+    return environment.get_node(scan_signed(_get_first_argument(directive)))
 
 
-def _nodes(environment: Environment, directive: Directive) -> list[Node]:
-    keys = directive.positional()
+def _parse_nodes(environment: Environment, directive: Directive) -> list[Node]:
+    keys = directive.list_positional()
     if len(keys) > MAX_NODES:
         raise BadDirective(f"more than {MAX_NODES} nodes")
-    return [environment.node(scan_signed(key)) for key in keys]
+    return [environment.get_node(scan_signed(key)) for key in keys]
 
 
-def _two_ids(directive: Directive) -> tuple[int, int]:
-    ids = [scan_unsigned(key) for key in directive.positional()]
+def _parse_two_ids(directive: Directive) -> tuple[int, int]:
+    ids = [scan_unsigned(key) for key in directive.list_positional()]
     if len(ids) != 2:
         raise BadDirective(f"needs two nodes, has {len(ids)}")
     return ids[0], ids[1]
 
 
-def _breakpoint(_: Environment, __: Directive) -> None:
+def _do_nothing(_: Environment, __: Directive) -> None:
     """Do nothing. The command exists so that a debugger can stop here."""
 
 
 def _add_nodes(environment: Environment, directive: Directive) -> None:
-    count = scan_signed(_first(directive))
+    count = scan_signed(_get_first_argument(directive))
     if len(environment.nodes) + count > MAX_NODES:
         raise BadDirective(f"more than {MAX_NODES} nodes")
     options: dict[str, Any] = {}
@@ -104,20 +104,20 @@ def _add_nodes(environment: Environment, directive: Directive) -> None:
                 name, scan = _CONFIG_OPTIONS[argument.key]
                 options[name] = scan(value)
             else:
-                snapshot = _snapshot_option(snapshot, argument.key, value)
+                snapshot = _apply_snapshot_option(snapshot, argument.key, value)
     environment.add_nodes(count, {"applied": snapshot.index, **options}, snapshot)
 
 
-def _snapshot_option(snapshot: Snapshot, key: str, value: str) -> Snapshot:
+def _apply_snapshot_option(snapshot: Snapshot, key: str, value: str) -> Snapshot:
     """Return the snapshot with one option changed. Unknown options are ignored, as in etcd's harness."""
     members = snapshot.conf_state
     match key:
         case "voters":
-            return snapshot._replace(conf_state=members._replace(voters=_joined(members.voters, value)))
+            return snapshot._replace(conf_state=members._replace(voters=_add_member(members.voters, value)))
         case "learners":
-            return snapshot._replace(conf_state=members._replace(learners=_joined(members.learners, value)))
+            return snapshot._replace(conf_state=members._replace(learners=_add_member(members.learners, value)))
         case "index":
-            return snapshot._replace(index=_first_index(value))
+            return snapshot._replace(index=_parse_first_index(value))
         case "content":
             raise BadDirective("content is not supported: the format has no type for bytes")
     return snapshot
@@ -144,25 +144,25 @@ _CONFIG_OPTIONS: dict[str, tuple[str, Callable[[str], object]]] = {
 }
 
 
-def _first_index(value: str) -> int:
+def _parse_first_index(value: str) -> int:
     index = scan_unsigned(value)
     if index > MAX_INDEX:
         raise BadDirective(f"a log that starts at {index} could reach 2**64, where Go's indexes overflow to 0")
     return index
 
 
-def _joined(members: tuple[int, ...], value: str) -> tuple[int, ...]:
+def _add_member(members: tuple[int, ...], value: str) -> tuple[int, ...]:
     if len(members) == MAX_NODES:
         raise BadDirective(f"more than {MAX_NODES} members")
     return (*members, scan_unsigned(value))
 
 
 def _campaign(environment: Environment, directive: Directive) -> None:
-    _first_node(environment, directive).raw.campaign()
+    _parse_first_node(environment, directive).raw.campaign()
 
 
 def _compact(environment: Environment, directive: Directive) -> None:
-    node = _first_node(environment, directive)
+    node = _parse_first_node(environment, directive)
     if len(directive.arguments) < 2:
         raise BadDirective("needs a node and an index")
     index = scan_unsigned(directive.arguments[1].key)
@@ -183,7 +183,7 @@ def _deliver_msgs(environment: Environment, directive: Directive) -> None:
                 case "drop":
                     _add_recipient(recipients, value, drop=True)
                 case "type":
-                    kind = _message_type(value)
+                    kind = _parse_message_type(value)
     counts = [environment.deliver(node, kind, drop=drop) for node, drop in recipients.items()]
     if not any(counts):
         environment.output.write("no messages\n")
@@ -197,18 +197,18 @@ def _add_recipient(recipients: dict[int, bool], text: str, *, drop: bool) -> Non
         raise BadDirective(f"can't both deliver and drop messages to {node}")
 
 
-def _message_type(name: str) -> MessageType:
+def _parse_message_type(name: str) -> MessageType:
     if name not in MessageType.__members__:
         raise BadDirective(f"unknown message type {name[:60]!a}")
     return MessageType[name]
 
 
 def _forget_leader(environment: Environment, directive: Directive) -> None:
-    _first_node(environment, directive).raw.forget_leader()
+    _parse_first_node(environment, directive).raw.forget_leader()
 
 
-def _log_level(environment: Environment, directive: Directive) -> None:
-    _set_level(environment, _first(directive))
+def _change_log_level(environment: Environment, directive: Directive) -> None:
+    _set_level(environment, _get_first_argument(directive))
 
 
 def _set_level(environment: Environment, name: str) -> None:
@@ -217,45 +217,45 @@ def _set_level(environment: Environment, name: str) -> None:
     environment.output.level = LEVELS.index(name.upper())
 
 
-def _process(title: str, work: Callable[[Environment, Node], None]) -> Callable[[Environment, Directive], None]:
+def _make_process_command(title: str, work: Callable[[Environment, Node], None]) -> Callable[[Environment, Directive], None]:
     """Return a command that does one piece of work for each given node, with headers if there are several nodes."""
 
-    def command(environment: Environment, directive: Directive) -> None:
-        nodes = _nodes(environment, directive)
+    def run_command(environment: Environment, directive: Directive) -> None:
+        nodes = _parse_nodes(environment, directive)
         for node in nodes:
             if len(nodes) > 1:
-                environment.section(node, title, lambda node: work(environment, node))
+                environment.run_in_section(node, title, lambda node: work(environment, node))
             else:
                 work(environment, node)
 
-    return command
+    return run_command
 
 
 def _propose(environment: Environment, directive: Directive) -> None:
-    node = _first_node(environment, directive)
+    node = _parse_first_node(environment, directive)
     if len(directive.arguments) != 2 or directive.arguments[1].values:
         raise BadDirective("needs a node and the data, which must not be of the form key=value")
     node.raw.propose(directive.arguments[1].key.encode())
 
 
 def _propose_conf_change(environment: Environment, directive: Directive) -> None:
-    node_id = scan_signed(_first(directive))
+    node_id = scan_signed(_get_first_argument(directive))
     v1 = False
     transition = ConfChangeTransition.ConfChangeTransitionAuto
     for argument in directive.arguments[1:]:
         for value in argument.values:
             match argument.key:
                 case "v1":
-                    v1 = _v1_flag(value)
+                    v1 = _parse_v1_flag(value)
                 case "transition":
-                    transition = _transition(value)
+                    transition = _parse_transition(value)
                 case _:
                     raise CommandError(f"unknown command {argument.key}")
-    change = _conf_change(directive.input, v1, transition)
-    environment.node(node_id).raw.propose_conf_change(change)
+    change = _parse_conf_change(directive.input, v1, transition)
+    environment.get_node(node_id).raw.propose_conf_change(change)
 
 
-def _v1_flag(value: str) -> bool:
+def _parse_v1_flag(value: str) -> bool:
     flag = parse_bool(value)
     if flag is None:
         raise CommandError(f"strconv.ParseBool: parsing {go_quote(value.encode())}: invalid syntax")
@@ -269,13 +269,13 @@ _TRANSITIONS = {
 }
 
 
-def _transition(name: str) -> ConfChangeTransition:
+def _parse_transition(name: str) -> ConfChangeTransition:
     if name not in _TRANSITIONS:
         raise CommandError(f"unknown transition {name}")
     return _TRANSITIONS[name]
 
 
-def _conf_change(text: str, v1: bool, transition: ConfChangeTransition) -> ConfChange | ConfChangeV2:
+def _parse_conf_change(text: str, v1: bool, transition: ConfChangeTransition) -> ConfChange | ConfChangeV2:
     try:
         changes = conf_changes_from_string(text)
     except ValueError as error:
@@ -291,36 +291,36 @@ def _conf_change(text: str, v1: bool, transition: ConfChangeTransition) -> ConfC
     return ConfChange(changes[0].type, changes[0].node_id)
 
 
-def _raft_log(environment: Environment, directive: Directive) -> None:
-    environment.print_log(_first_node(environment, directive))
+def _print_raft_log(environment: Environment, directive: Directive) -> None:
+    environment.print_log(_parse_first_node(environment, directive))
 
 
-def _raft_state(environment: Environment, _: Directive) -> None:
+def _print_raft_state(environment: Environment, _: Directive) -> None:
     environment.print_states()
 
 
 def _report_unreachable(environment: Environment, directive: Directive) -> None:
-    if len(directive.positional()) != 2:
+    if len(directive.list_positional()) != 2:
         raise CommandError("must specify exactly two node indexes: node on which to report, and reported node")
-    reporter, reported = _nodes(environment, directive)
+    reporter, reported = _parse_nodes(environment, directive)
     reporter.raw.report_unreachable(reported.id)
 
 
 def _send_snapshot(environment: Environment, directive: Directive) -> None:
-    source, target = _two_ids(directive)
-    environment.send_snapshot(environment.node(source), target)
+    source, target = _parse_two_ids(directive)
+    environment.send_snapshot(environment.get_node(source), target)
 
 
 def _set_randomized_election_timeout(environment: Environment, directive: Directive) -> None:
-    node = _first_node(environment, directive)
-    timeout = scan_signed(directive.value("timeout"))
+    node = _parse_first_node(environment, directive)
+    timeout = scan_signed(directive.get_value("timeout"))
     if timeout == 0:
         raise BadDirective("the timeout must not be 0")
     node.raw.raft.randomized_election_timeout = timeout
 
 
 def _stabilize(environment: Environment, directive: Directive) -> None:
-    nodes = _nodes(environment, directive) or environment.nodes
+    nodes = _parse_nodes(environment, directive) or environment.nodes
     level = environment.output.level
     try:
         for argument in directive.arguments:
@@ -332,19 +332,19 @@ def _stabilize(environment: Environment, directive: Directive) -> None:
         environment.output.level = level
 
 
-def _status(environment: Environment, directive: Directive) -> None:
-    raft = _first_node(environment, directive).raw.raft
+def _print_status(environment: Environment, directive: Directive) -> None:
+    raft = _parse_first_node(environment, directive).raw.raft
     if raft.state is StateType.StateLeader:
         environment.output.write(progress_lines(raft.tracker.progress))
 
 
 def _tick_election(environment: Environment, directive: Directive) -> None:
-    node = _first_node(environment, directive)
+    node = _parse_first_node(environment, directive)
     _tick(node, node.config.election_tick)
 
 
 def _tick_heartbeat(environment: Environment, directive: Directive) -> None:
-    node = _first_node(environment, directive)
+    node = _parse_first_node(environment, directive)
     _tick(node, node.config.heartbeat_tick)
 
 
@@ -354,31 +354,31 @@ def _tick(node: Node, times: int) -> None:
 
 
 def _transfer_leadership(environment: Environment, directive: Directive) -> None:
-    source = environment.node(scan_unsigned(directive.value("from")))
-    target = environment.node(scan_unsigned(directive.value("to")))
+    source = environment.get_node(scan_unsigned(directive.get_value("from")))
+    target = environment.get_node(scan_unsigned(directive.get_value("to")))
     source.raw.transfer_leader(target.id)
 
 
 COMMANDS: dict[str, Callable[[Environment, Directive], None]] = {
-    "_breakpoint": _breakpoint,
+    "_breakpoint": _do_nothing,
     "add-nodes": _add_nodes,
     "campaign": _campaign,
     "compact": _compact,
     "deliver-msgs": _deliver_msgs,
     "forget-leader": _forget_leader,
-    "log-level": _log_level,
-    "process-append-thread": _process("processing append thread", Environment.process_append_thread),
-    "process-apply-thread": _process("processing apply thread", Environment.process_apply_thread),
-    "process-ready": _process("handling Ready", Environment.process_ready),
+    "log-level": _change_log_level,
+    "process-append-thread": _make_process_command("processing append thread", Environment.process_append_thread),
+    "process-apply-thread": _make_process_command("processing apply thread", Environment.process_apply_thread),
+    "process-ready": _make_process_command("handling Ready", Environment.process_ready),
     "propose": _propose,
     "propose-conf-change": _propose_conf_change,
-    "raft-log": _raft_log,
-    "raft-state": _raft_state,
+    "raft-log": _print_raft_log,
+    "raft-state": _print_raft_state,
     "report-unreachable": _report_unreachable,
     "send-snapshot": _send_snapshot,
     "set-randomized-election-timeout": _set_randomized_election_timeout,
     "stabilize": _stabilize,
-    "status": _status,
+    "status": _print_status,
     "tick-election": _tick_election,
     "tick-heartbeat": _tick_heartbeat,
     "transfer-leadership": _transfer_leadership,

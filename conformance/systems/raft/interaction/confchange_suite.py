@@ -50,7 +50,7 @@ def _change(changer: Changer, directive: Directive, changes: tuple[ConfChangeSin
         case "simple":
             return changer.simple(changes)
         case "enter-joint":
-            auto_leave = bool(directive.arguments) and scan_bool(directive.value("autoleave"))
+            auto_leave = bool(directive.arguments) and scan_bool(directive.get_value("autoleave"))
             return changer.enter_joint(auto_leave, changes)
     if changes:
         raise ConfChangeError("this command takes no input")

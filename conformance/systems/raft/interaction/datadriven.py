@@ -65,23 +65,23 @@ class Directive:
     input_end: int
     end: int
 
-    def positional(self) -> list[str]:
+    def list_positional(self) -> list[str]:
         """Return the arguments that have no value."""
         return [argument.key for argument in self.arguments if not argument.values]
 
-    def value(self, key: str) -> str:
+    def get_value(self, key: str) -> str:
         """Return the single value of the first argument called `key`."""
         for argument in self.arguments:
             if argument.key == key:
                 if len(argument.values) != 1:
-                    raise BadDirective(f"argument {_shown(key)} needs one value, has {len(argument.values)}")
+                    raise BadDirective(f"argument {_quote(key)} needs one value, has {len(argument.values)}")
                 return argument.values[0]
-        raise BadDirective(f"argument {_shown(key)} is missing")
+        raise BadDirective(f"argument {_quote(key)} is missing")
 
 
 def parse(text: str) -> list[Directive]:
     """Return all directives of a file. Raises MalformedFile if it is not in the format."""
-    return _Reader(text).directives()
+    return _Reader(text).read_directives()
 
 
 def split_lines(text: str) -> list[str]:
@@ -99,14 +99,14 @@ def parse_line(line: str) -> tuple[str, tuple[Argument, ...]]:
     if command is None:
         return "", ()
     arguments = []
-    at = _end_of(_SPACES, line, command.end())
+    at = _skip(_SPACES, line, command.end())
     while at < len(line):
         key = _KEY.match(line, at)
         if key is None:
             raise ValueError(f"column {at + 1}: expected an argument's name")
         values, at = _parse_values(line, key.end())
         arguments.append(Argument(key[0], values))
-        at = _end_of(_SPACES, line, at)
+        at = _skip(_SPACES, line, at)
     return command[0], tuple(arguments)
 
 
@@ -116,7 +116,7 @@ def _parse_values(line: str, at: int) -> tuple[tuple[str, ...], int]:
         return (), at
     if line.startswith("(", at + 1):
         return _parse_list(line, at + 2)
-    end = _end_of(_VALUE, line, at + 1)
+    end = _skip(_VALUE, line, at + 1)
     return (line[at + 1 : end],), end
 
 
@@ -136,11 +136,11 @@ def _parse_list(line: str, at: int) -> tuple[tuple[str, ...], int]:
             return tuple(values), mark.end()
         if depth == 1 and mark[0] == ",":
             values.append(line[begin : mark.start()])
-            begin = _end_of(_BLANKS, line, mark.end())
+            begin = _skip(_BLANKS, line, mark.end())
     raise ValueError(f"column {at}: the parenthesis is not closed")
 
 
-def _end_of(pattern: re.Pattern[str], line: str, at: int) -> int:
+def _skip(pattern: re.Pattern[str], line: str, at: int) -> int:
     match = pattern.match(line, at)
     return at if match is None else match.end()
 
@@ -153,18 +153,18 @@ class _Reader:
         self._next = 0
         self._subtests: list[tuple[str, int]] = []
 
-    def directives(self) -> list[Directive]:
+    def read_directives(self) -> list[Directive]:
         found = []
         while self._next < len(self._lines):
-            directive = self._directive()
+            directive = self._read_directive()
             if directive is not None:
                 found.append(directive)
         if self._subtests:
             name, line = self._subtests[-1]
-            raise MalformedFile(line, f"subtest {_shown(name)} has no end")
+            raise MalformedFile(line, f"subtest {_quote(name)} has no end")
         return found
 
-    def _directive(self) -> Directive | None:
+    def _read_directive(self) -> Directive | None:
         """Read the next directive. Return None for a blank line, a comment, or the start or end of a subtest."""
         begin = self._next + 1
         parts = [self._take().strip()]
@@ -180,49 +180,49 @@ class _Reader:
         if not command:
             return None
         if command == "subtest":
-            self._subtest(begin, arguments)
+            self._track_subtest(begin, arguments)
             return None
-        given = self._input()
+        given = self._read_input()
         input_end = self._next
-        return Directive(begin, command, arguments, given, self._expected(), input_end, self._next)
+        return Directive(begin, command, arguments, given, self._read_expected(), input_end, self._next)
 
-    def _subtest(self, line: int, arguments: tuple[Argument, ...]) -> None:
+    def _track_subtest(self, line: int, arguments: tuple[Argument, ...]) -> None:
         names = [argument.key for argument in arguments]
         if names[:1] == ["end"]:
             if not self._subtests:
                 raise MalformedFile(line, "subtest end without a beginning")
             name, _ = self._subtests.pop()
             if len(names) > 2 or names[1:] not in ([], [name]):
-                raise MalformedFile(line, f"expected the end of subtest {_shown(name)}")
+                raise MalformedFile(line, f"expected the end of subtest {_quote(name)}")
             return
         parent = f"{self._subtests[-1][0]}/" if self._subtests else ""
         if len(names) != 1 or not names[0].startswith(parent):
-            raise MalformedFile(line, f"expected one name of a subtest, beginning with {_shown(parent)}")
+            raise MalformedFile(line, f"expected one name of a subtest, beginning with {_quote(parent)}")
         self._subtests.append((names[0], line))
 
-    def _input(self) -> str:
+    def _read_input(self) -> str:
         """Read everything before the separator, which is not consumed."""
         begin = self._next
         while self._next < len(self._lines) and self._lines[self._next] != SEPARATOR:
             self._next += 1
         return "\n".join(self._lines[begin : self._next]).strip()
 
-    def _expected(self) -> str:
+    def _read_expected(self) -> str:
         """Read the expected output after the separator, through the next blank line. It is empty at the end of the file."""
         if self._next == len(self._lines):
             return ""
         self._next += 1
         if self._lines[self._next : self._next + 1] == [SEPARATOR]:
             self._next += 1
-            return self._expected_with_blank_lines()
+            return self._read_expected_with_blank_lines()
         begin = self._next
         while self._next < len(self._lines) and self._lines[self._next].strip():
             self._next += 1
         expected = self._lines[begin : self._next]
         self._next = min(self._next + 1, len(self._lines))
-        return _joined(expected)
+        return _join_lines(expected)
 
-    def _expected_with_blank_lines(self) -> str:
+    def _read_expected_with_blank_lines(self) -> str:
         begin = self._next
         while self._next < len(self._lines) and self._lines[self._next : self._next + 2] != [SEPARATOR, SEPARATOR]:
             self._next += 1
@@ -230,14 +230,14 @@ class _Reader:
         self._next = min(self._next + 2, len(self._lines))
         if self._next < len(self._lines) and self._take() != "":
             raise MalformedFile(self._next, f"expected a blank line after the second pair of {SEPARATOR}")
-        return _joined(expected)
+        return _join_lines(expected)
 
     def _take(self) -> str:
         self._next += 1
         return self._lines[self._next - 1]
 
 
-def _joined(lines: list[str]) -> str:
+def _join_lines(lines: list[str]) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -245,7 +245,7 @@ def scan_unsigned(text: str) -> int:
     """Parse an integer from 0 to 2**64-1, like Go's ParseUint. Raises BadDirective for anything else."""
     if text.isascii() and text.isdigit() and len(text) <= 40 and int(text) < 2**64:
         return int(text)
-    raise BadDirective(f"expected an integer from 0 to 2**64-1, got {_shown(text)}")
+    raise BadDirective(f"expected an integer from 0 to 2**64-1, got {_quote(text)}")
 
 
 def scan_signed(text: str) -> int:
@@ -253,7 +253,7 @@ def scan_signed(text: str) -> int:
     digits = text[1:] if text[:1] in ("+", "-") else text
     if digits.isascii() and digits.isdigit() and len(digits) <= 40 and -(2**63) <= int(text) < 2**63:
         return int(text)
-    raise BadDirective(f"expected an integer from -2**63 to 2**63-1, got {_shown(text)}")
+    raise BadDirective(f"expected an integer from -2**63 to 2**63-1, got {_quote(text)}")
 
 
 def parse_bool(text: str) -> bool | None:
@@ -269,10 +269,10 @@ def scan_bool(text: str) -> bool:
     """Like parse_bool, but raises BadDirective for anything else."""
     value = parse_bool(text)
     if value is None:
-        raise BadDirective(f"expected true or false, got {_shown(text)}")
+        raise BadDirective(f"expected true or false, got {_quote(text)}")
     return value
 
 
-def _shown(text: str) -> str:
+def _quote(text: str) -> str:
     """Quote text from the file for an error message, shortened to one line."""
     return ascii(text if len(text) <= 60 else text[:57] + "...")

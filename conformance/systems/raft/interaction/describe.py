@@ -48,15 +48,15 @@ def describe_message(message: Message, indent: str = "") -> str:
     if len(message.entries) == 1:
         text += f" Entries:[{describe_entry(message.entries[0])}]"
     elif message.entries:
-        text += _block("Entries", indent, (f"{indent}  {describe_entry(entry)}" for entry in message.entries))
+        text += _format_block("Entries", indent, (f"{indent}  {describe_entry(entry)}" for entry in message.entries))
     if message.snapshot is not None and message.snapshot.index:
         text += f"\n{indent}  Snapshot: {describe_snapshot(message.snapshot)}"
     if message.responses:
-        text += _block("Responses", indent, (describe_message(response, f"{indent}  ") for response in message.responses))
+        text += _format_block("Responses", indent, (describe_message(response, f"{indent}  ") for response in message.responses))
     return text
 
 
-def _block(title: str, indent: str, lines: Iterable[str]) -> str:
+def _format_block(title: str, indent: str, lines: Iterable[str]) -> str:
     return f" {title}:[\n" + "\n".join(lines) + f"\n{indent}]"
 
 
@@ -91,8 +91,9 @@ def describe_soft_state(state: SoftState) -> str:
 
 def describe_conf_state(state: ConfState) -> str:
     return (
-        f"Voters:{_ids(state.voters)} VotersOutgoing:{_ids(state.voters_outgoing)} Learners:{_ids(state.learners)}"
-        f" LearnersNext:{_ids(state.learners_next)} AutoLeave:{'true' if state.auto_leave else 'false'}"
+        f"Voters:{_format_ids(state.voters)} VotersOutgoing:{_format_ids(state.voters_outgoing)} "
+        f"Learners:{_format_ids(state.learners)}"
+        f" LearnersNext:{_format_ids(state.learners_next)} AutoLeave:{'true' if state.auto_leave else 'false'}"
     )
 
 
@@ -134,9 +135,9 @@ def _describe_contents(ready: Ready) -> Iterator[str]:
 
 
 def _describe_read_state(state: ReadState) -> str:
-    return f"{{{state.index} {_ids(state.request_ctx)}}}"
+    return f"{{{state.index} {_format_ids(state.request_ctx)}}}"
 
 
-def _ids(numbers: Iterable[int]) -> str:
+def _format_ids(numbers: Iterable[int]) -> str:
     """Format a slice of numbers like Go's `%v`."""
     return "[" + " ".join(map(str, numbers)) + "]"

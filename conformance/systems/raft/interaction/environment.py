@@ -95,9 +95,9 @@ class Environment:
             raise CommandError("index must be specified as > 1 due to bootstrap")
         applied = snapshot._replace(term=BOOTSTRAP_TERM) if bootstrap else snapshot
         for _ in range(count):
-            self.nodes.append(self._new_node(len(self.nodes) + 1, options, applied))
+            self.nodes.append(self._create_node(len(self.nodes) + 1, options, applied))
 
-    def _new_node(self, node_id: int, options: Mapping[str, Any], applied: Snapshot) -> Node:
+    def _create_node(self, node_id: int, options: Mapping[str, Any], applied: Snapshot) -> Node:
         storage = AppliedStateStorage(applied)
         if applied.index:
             storage.apply_snapshot(applied)
@@ -107,7 +107,7 @@ class Environment:
                 storage=storage,
                 election_tick=ELECTION_TICK,
                 heartbeat_tick=HEARTBEAT_TICK,
-                draw_election_timeout=_longest_timeout,
+                draw_election_timeout=_pick_longest_timeout,
                 logger=self.output,
                 **options,
             )
@@ -189,11 +189,11 @@ class Environment:
 
     def _step(self, message: Message) -> None:
         try:
-            self.node(message.to).raw.step(message)
+            self.get_node(message.to).raw.step(message)
         except RaftError as error:
             self.output.write(f"{error}\n")
 
-    def node(self, node_id: int) -> Node:
+    def get_node(self, node_id: int) -> Node:
         """Return the node with this id. Raises BadDirective if it does not exist."""
         if not 1 <= node_id <= len(self.nodes):
             raise BadDirective(f"there is no node {node_id}, only {len(self.nodes)} nodes")
@@ -215,24 +215,26 @@ class Environment:
     def _stabilize_once(self, nodes: Sequence[Node]) -> bool:
         """Run a round of four phases, each of which sees the results of the earlier ones. False if there was no work."""
         busy = [
-            self._phase("handling Ready", nodes, lambda node: node.raw.has_ready(), self.process_ready),
-            self._phase("receiving messages", nodes, self._has_messages, lambda node: self.deliver(node.id)),
-            self._phase("processing append thread", nodes, lambda node: bool(node.append_work), self._drain_append_thread),
-            self._phase("processing apply thread", nodes, lambda node: bool(node.apply_work), self._drain_apply_thread),
+            self._run_phase("handling Ready", nodes, lambda node: node.raw.has_ready(), self.process_ready),
+            self._run_phase("receiving messages", nodes, self._has_messages, lambda node: self.deliver(node.id)),
+            self._run_phase("processing append thread", nodes, lambda node: bool(node.append_work), self._drain_append_thread),
+            self._run_phase("processing apply thread", nodes, lambda node: bool(node.apply_work), self._drain_apply_thread),
         ]
         return any(busy)
 
-    def _phase(self, title: str, nodes: Sequence[Node], has_work: Callable[[Node], bool], work: Callable[[Node], object]) -> bool:
+    def _run_phase(
+        self, title: str, nodes: Sequence[Node], has_work: Callable[[Node], bool], work: Callable[[Node], object]
+    ) -> bool:
         """Do one kind of work for every node that has some, each in its own section."""
         busy = False
         for node in nodes:
             self.check_limits()
             if has_work(node):
-                self.section(node, title, work)
+                self.run_in_section(node, title, work)
                 busy = True
         return busy
 
-    def section(self, node: Node, title: str, work: Callable[[Node], object]) -> None:
+    def run_in_section(self, node: Node, title: str, work: Callable[[Node], object]) -> None:
         """Print a header for the node and, indented below it, the output of its work."""
         self.output.write(f"> {node.id} {title}\n")
         with self.output.indented():
@@ -280,7 +282,7 @@ class Environment:
         self.output.write(describe_message(message))
 
 
-def _longest_timeout(election_tick: int) -> int:
+def _pick_longest_timeout(election_tick: int) -> int:
     """Return a constant timeout. No output depends on it, since a test sets the timeout of any node that is to time out."""
     return 2 * election_tick - 1
 

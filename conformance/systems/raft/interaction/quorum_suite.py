@@ -35,13 +35,13 @@ class QuorumSuite:
         if len(voters) > MAX_VOTERS:
             raise BadDirective(f"more than {MAX_VOTERS} voters")
         if len(values) != len(voters):
-            return _mismatch(voters, values)
+            return _describe_mismatch(voters, values)
         known = dict(zip(dict.fromkeys([*case.incoming, *case.outgoing]), values, strict=True))
         known = {voter: value for voter, value in known.items() if value != _NO_INFORMATION}
         if directive.command == "vote":
-            return _vote(case, {voter: value == _YES for voter, value in known.items()})
+            return _run_vote(case, {voter: value == _YES for voter, value in known.items()})
         if directive.command == "committed":
-            return _committed(case, known)
+            return _run_committed(case, known)
         raise BadDirective("unknown command of the quorum suite")
 
 
@@ -96,37 +96,37 @@ def _scan_vote(text: str) -> int:
     return _VOTES[text]
 
 
-def _mismatch(voters: MajorityConfig, values: list[int]) -> str:
+def _describe_mismatch(voters: MajorityConfig, values: list[int]) -> str:
     ids = " ".join(f"{voter}:{{}}" for voter in sorted(voters))
     return f"error: mismatched input (explicit or _) for voters map[{ids}]: [{' '.join(map(_show_index, values))}]"
 
 
-def _vote(case: _Case, votes: Mapping[int, bool]) -> str:
+def _run_vote(case: _Case, votes: Mapping[int, bool]) -> str:
     result = case.joint.vote_result(votes)
     exchanged = JointConfig(case.joint.outgoing, case.joint.incoming).vote_result(votes)
     alarm = f"{exchanged.name} <-- via symmetry\n" if case.is_joint and exchanged != result else ""
     return f"{alarm}{result.name}\n"
 
 
-def _committed(case: _Case, acked: Mapping[int, int]) -> str:
+def _run_committed(case: _Case, acked: Mapping[int, int]) -> str:
     joint = case.joint
     if case.is_joint:
         committed = joint.committed_index(acked.get)
-        others = _exchanged(joint, acked)
+        others = _compute_with_halves_swapped(joint, acked)
     else:
         committed = joint.incoming.committed_index(acked.get)
-        others = _alternatives(joint.incoming, acked, committed)
+        others = _compute_alternatives(joint.incoming, acked, committed)
     alarms = "".join(f"{_show_index(index)} <-- {method}\n" for method, index in others if index != committed)
     return f"{describe_indexes(joint.ids(), acked)}{alarms}{_show_index(committed)}\n"
 
 
-def _exchanged(joint: JointConfig, acked: Mapping[int, int]) -> Iterator[tuple[str, int]]:
+def _compute_with_halves_swapped(joint: JointConfig, acked: Mapping[int, int]) -> Iterator[tuple[str, int]]:
     yield "via symmetry", JointConfig(joint.outgoing, joint.incoming).committed_index(acked.get)
 
 
-def _alternatives(config: MajorityConfig, acked: Mapping[int, int], committed: int) -> Iterator[tuple[str, int]]:
+def _compute_alternatives(config: MajorityConfig, acked: Mapping[int, int], committed: int) -> Iterator[tuple[str, int]]:
     """Yield the name and result of each alternative computation. All must give the same index."""
-    yield "via alternative computation", committed_by_counting(config, acked.get)
+    yield "via alternative computation", compute_committed_by_counting(config, acked.get)
     yield "via zero-joint quorum", JointConfig(config).committed_index(acked.get)
     yield "via self-joint quorum", JointConfig(config, config).committed_index(acked.get)
     for voter in sorted(config):
@@ -136,7 +136,7 @@ def _alternatives(config: MajorityConfig, acked: Mapping[int, int], committed: i
                 yield f"overlaying {voter}->{lower}", config.committed_index({**acked, voter: lower}.get)
 
 
-def committed_by_counting(config: MajorityConfig, acked: Callable[[int], int | None]) -> int:
+def compute_committed_by_counting(config: MajorityConfig, acked: Callable[[int], int | None]) -> int:
     """Return the committed index by its definition: the largest acknowledged index that a majority has reached."""
     if not config:
         return INFINITY

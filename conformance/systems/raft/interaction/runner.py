@@ -16,9 +16,9 @@ from dataclasses import dataclass
 from types import TracebackType
 
 from kubeproof.conformance.run.details.raft import InteractionDetails
-from kubeproof.conformance.run.files import read_small, replacing
+from kubeproof.conformance.run.files import read_small, write_atomically
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.raft.interaction import confchange_suite, quorum_suite
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS, InteractionSuite
@@ -97,7 +97,7 @@ def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
         unchecked = dict.fromkeys(names, message)
     else:
         unchecked = {EXPECTED_OUTPUT: "--rewrite has replaced the expected output"} if rewrite else {}
-    judged = judged_as([name for name in names if name not in unchecked], [violated] if violated else [], unchecked)
+    judged = record_verdicts([name for name in names if name not in unchecked], [violated] if violated else [], unchecked)
     return Result(path, KIND, verdict, violated, message, time.perf_counter() - started, details | judged)
 
 
@@ -110,17 +110,17 @@ def rewrite_file(path: str, limits: Limits) -> None:
     lines = split_lines(text)
     written: list[str] = []
     end = 0
-    for directive, actual in _answers(path, text, limits, _Progress()):
-        written += lines[end : directive.input_end] + _expectation(actual)
+    for directive, actual in _run_directives(path, text, limits, _Progress()):
+        written += lines[end : directive.input_end] + _format_expectation(actual)
         end = directive.end
     written += lines[end:]
     while written and not written[-1]:
         written.pop()
-    with replacing(path, path) as file:
+    with write_atomically(path, path) as file:
         file.write("".join(f"{line}\n" for line in written).encode())
 
 
-def _expectation(actual: str) -> list[str]:
+def _format_expectation(actual: str) -> list[str]:
     """Return the lines that state this output in a test file: the separator, the output and a blank line."""
     lines = split_lines(actual)
     if _BLANK_LINE.search(actual):
@@ -129,28 +129,28 @@ def _expectation(actual: str) -> list[str]:
 
 
 def _run(path: str, limits: Limits, progress: _Progress) -> None:
-    for directive, actual in _answers(path, _read(path), limits, progress):
+    for directive, actual in _run_directives(path, _read(path), limits, progress):
         if actual != directive.expected:
-            raise _difference(path, directive, actual)
+            raise _explain_difference(path, directive, actual)
 
 
-def _answers(path: str, text: str, limits: Limits, progress: _Progress) -> Iterator[tuple[Directive, str]]:
+def _run_directives(path: str, text: str, limits: Limits, progress: _Progress) -> Iterator[tuple[Directive, str]]:
     """Yield each directive with the reference's output, which ends with a newline unless it is empty."""
     try:
         directives = parse(text)
     except MalformedFile as error:
         raise InvalidInput(path, error.line, str(error)) from None
-    handler = _handler(path, directives, limits)
+    handler = _choose_suite(path, directives, limits)
     for directive in directives:
         limits.check()
         progress.directives += 1
-        actual = _answer(path, handler, directive)
+        actual = _run_directive(path, handler, directive)
         if actual and not actual.endswith("\n"):
             actual += "\n"
         yield directive, actual
 
 
-def _answer(path: str, handler: Handler, directive: Directive) -> str:
+def _run_directive(path: str, handler: Handler, directive: Directive) -> str:
     try:
         return handler(directive)
     except BadDirective as error:
@@ -158,13 +158,13 @@ def _answer(path: str, handler: Handler, directive: Directive) -> str:
     except LimitReached:
         raise
     except Exception as error:
-        if not _raised_by_reference(error.__traceback__):
+        if not _is_raised_by_reference(error.__traceback__):
             raise
         message = " ".join(str(error).split())[:300]
         raise Violation(NO_PANIC, directive, f"the reference failed: {type(error).__name__}: {message}") from error
 
 
-def _raised_by_reference(traceback: TracebackType | None) -> bool:
+def _is_raised_by_reference(traceback: TracebackType | None) -> bool:
     while traceback is not None:
         if str(traceback.tb_frame.f_globals.get("__name__")).startswith("kubeproof.impl."):
             return True
@@ -172,7 +172,7 @@ def _raised_by_reference(traceback: TracebackType | None) -> bool:
     return False
 
 
-def _handler(path: str, directives: list[Directive], limits: Limits) -> Handler:
+def _choose_suite(path: str, directives: list[Directive], limits: Limits) -> Handler:
     """Return the handler of the suite to which the first known command belongs."""
     for directive in directives:
         if directive.command in COMMANDS:
@@ -196,21 +196,21 @@ def _read(path: str) -> str:
     try:
         text = data.decode("utf-8")
     except UnicodeDecodeError as error:
-        raise InvalidInput(path, _line_at(data, error.start), f"byte {data[error.start]:#04x} is not UTF-8") from None
+        raise InvalidInput(path, _find_line_number(data, error.start), f"byte {data[error.start]:#04x} is not UTF-8") from None
     if (at := data.find(b"\0")) >= 0:
-        raise InvalidInput(path, _line_at(data, at), "expected text, found a NUL byte")
+        raise InvalidInput(path, _find_line_number(data, at), "expected text, found a NUL byte")
     return text
 
 
-def _line_at(data: bytes, at: int) -> int:
+def _find_line_number(data: bytes, at: int) -> int:
     return data.count(b"\n", 0, at) + 1
 
 
-def _difference(path: str, directive: Directive, actual: str) -> Violation:
+def _explain_difference(path: str, directive: Directive, actual: str) -> Violation:
     expected_lines = split_lines(directive.expected)
     actual_lines = split_lines(actual)
-    same = sum(1 for _ in _equal_beginning(expected_lines, actual_lines))
-    what = f"output line {same + 1}: expected {_quoted(expected_lines, same)}, got {_quoted(actual_lines, same)}"
+    same = sum(1 for _ in _take_common_prefix(expected_lines, actual_lines))
+    what = f"output line {same + 1}: expected {_quote_line(expected_lines, same)}, got {_quote_line(actual_lines, same)}"
     if max(len(expected_lines), len(actual_lines)) > MAX_DIFF_LINES:
         return Violation(EXPECTED_OUTPUT, directive, what)
     names = f"{path}:{directive.line} expected", f"{path}:{directive.line} actual"
@@ -218,12 +218,12 @@ def _difference(path: str, directive: Directive, actual: str) -> Violation:
     return Violation(EXPECTED_OUTPUT, directive, what, "\n".join(diff) + "\n")
 
 
-def _equal_beginning(one: list[str], other: list[str]) -> Iterator[str]:
+def _take_common_prefix(one: list[str], other: list[str]) -> Iterator[str]:
     for left, right in zip(one, other, strict=False):
         if left != right:
             return
         yield left
 
 
-def _quoted(lines: list[str], index: int) -> str:
+def _quote_line(lines: list[str], index: int) -> str:
     return ascii(lines[index][:200]) if index < len(lines) else "the end"

@@ -17,37 +17,39 @@ from kubeproof.impl.raft.types import NO_ID, Message, StateType
 NO_INFLIGHTS = InflightsState()
 
 
-def canonical(node: NodeState, setup: Setup) -> NodeState:
+def canonicalize_node(node: NodeState, setup: Setup) -> NodeState:
     """Return the node with all irrelevant fields reset. Fields that properties read are kept."""
     raft = node.raft
     return node._replace(
         raft=raft._replace(
             uncommitted_size=0,  # the size is unlimited
             heartbeat_elapsed=0,  # heartbeats are events
-            election_elapsed=_election_elapsed(raft, setup),
-            messages=by_receiver(raft.messages),
-            messages_after_append=by_receiver(raft.messages_after_append),
-            tracker=_tracker(raft.tracker, setup) if raft.state is StateType.StateLeader else raft.tracker,
+            election_elapsed=_normalize_election_elapsed(raft, setup),
+            messages=sort_by_receiver(raft.messages),
+            messages_after_append=sort_by_receiver(raft.messages_after_append),
+            tracker=_normalize_tracker(raft.tracker, setup) if raft.state is StateType.StateLeader else raft.tracker,
         )
     )
 
 
-def by_receiver(messages: Iterable[Message]) -> tuple[Message, ...]:
+def sort_by_receiver(messages: Iterable[Message]) -> tuple[Message, ...]:
     """Sort pending messages by receiver, since only the order of those to the same receiver matters."""
     return tuple(sorted(messages, key=lambda message: message.to))
 
 
-def _election_elapsed(raft: RaftState, setup: Setup) -> int:
+def _normalize_election_elapsed(raft: RaftState, setup: Setup) -> int:
     """Keep the time since the leader's last message only where a follower's lease depends on it. Timeouts are events."""
     leased = setup.check_quorum and raft.lead != NO_ID and raft.state is not StateType.StateLeader
     return raft.election_elapsed if leased else 0
 
 
-def _tracker(tracker: TrackerState, setup: Setup) -> TrackerState:
-    return tracker._replace(progress=tuple([(member, _progress(progress, setup)) for member, progress in tracker.progress]))
+def _normalize_tracker(tracker: TrackerState, setup: Setup) -> TrackerState:
+    return tracker._replace(
+        progress=tuple([(member, _normalize_progress(progress, setup)) for member, progress in tracker.progress])
+    )
 
 
-def _progress(progress: ProgressState, setup: Setup) -> ProgressState:
+def _normalize_progress(progress: ProgressState, setup: Setup) -> ProgressState:
     # recent activity matters only to CheckQuorum and to sending snapshots
     recent_active = progress.recent_active if setup.check_quorum or setup.compactions else True
     inflights = NO_INFLIGHTS if setup.max_inflight == NO_WINDOW else progress.inflights

@@ -24,23 +24,23 @@ LEAVE = ConfChangeV2()
 """The empty change, which leaves a joint membership."""
 
 
-def menu(setup: Setup, current: ConfState) -> list[ConfChange | ConfChangeV2]:
+def list_changes(setup: Setup, current: ConfState) -> list[ConfChange | ConfChangeV2]:
     """Return the changes that may be proposed to a leader with this membership, except those without effect."""
     if current.voters_outgoing:
         return [LEAVE] if setup.explicit else []
     return [
-        *[_single(setup, change) for change in _singles(setup) if _changes(current, change)],
-        *_replacements(setup, current),
+        *[_wrap_single_change(setup, change) for change in _list_single_changes(setup) if _has_effect(current, change)],
+        *_list_replacements(setup, current),
     ]
 
 
-def targets(setup: Setup) -> set[int]:
+def find_change_targets(setup: Setup) -> set[int]:
     """Return the members that some change may add, remove, promote or demote."""
-    replacements = [single for change in _replacements(setup, setup.conf_state) for single in change.changes]
-    return {change.node_id for change in (*_singles(setup), *replacements)}
+    replacements = [single for change in _list_replacements(setup, setup.conf_state) for single in change.changes]
+    return {change.node_id for change in (*_list_single_changes(setup), *replacements)}
 
 
-def _singles(setup: Setup) -> list[ConfChangeSingle]:
+def _list_single_changes(setup: Setup) -> list[ConfChangeSingle]:
     voters = setup.conf_state.voters
     learners = setup.conf_state.learners
     choices = (
@@ -55,7 +55,7 @@ def _singles(setup: Setup) -> list[ConfChangeSingle]:
     return [ConfChangeSingle(kind, target) for is_enabled, kind, ids in choices if is_enabled for target in ids]
 
 
-def _changes(current: ConfState, change: ConfChangeSingle) -> bool:
+def _has_effect(current: ConfState, change: ConfChangeSingle) -> bool:
     if change.type is ADD:
         return change.node_id not in current.voters
     if change.type is ADD_LEARNER:
@@ -63,11 +63,11 @@ def _changes(current: ConfState, change: ConfChangeSingle) -> bool:
     return change.node_id in current.voters and len(current.voters) > 1
 
 
-def _single(setup: Setup, change: ConfChangeSingle) -> ConfChange | ConfChangeV2:
+def _wrap_single_change(setup: Setup, change: ConfChangeSingle) -> ConfChange | ConfChangeV2:
     return ConfChangeV2(changes=(change,)) if setup.as_v2 else ConfChange(change.type, change.node_id)
 
 
-def _replacements(setup: Setup, current: ConfState) -> list[ConfChangeV2]:
+def _list_replacements(setup: Setup, current: ConfState) -> list[ConfChangeV2]:
     """Return the joint change that replaces the last voter by the first learner or spare, if it is enabled and possible."""
     old = setup.conf_state.voters[-1]
     new = (*setup.conf_state.learners, *setup.spare_ids)[:1]

@@ -69,7 +69,7 @@ class Contradicted(NamedTuple):
     how: str
 
 
-def events(state: system.Local, members: tuple[int, ...]) -> Iterator[system.Event]:
+def generate_client_events(state: system.Local, members: tuple[int, ...]) -> Iterator[system.Event]:
     """Yield the client's events: a new read at each member, and a retry of each pending read."""
     if isinstance(state, Client):
         for member in members:
@@ -84,12 +84,12 @@ def step(state: Client, event: system.Event) -> system.Step:
         assert isinstance(event.argument, int)
         read = Read(state.asked + 1, event.argument, len(state.applied))
         after = state._replace(asked=read.number, waiting=(*state.waiting, read))
-        return system.Step(after, (_ask(read, again=False),))
+        return system.Step(after, (_build_read_request(read, again=False),))
     [read] = [pending for pending in state.waiting if pending.number == event.argument]
-    return system.Step(state, (_ask(read, again=True),))
+    return system.Step(state, (_build_read_request(read, again=True),))
 
 
-def _ask(read: Read, *, again: bool) -> system.Message:
+def _build_read_request(read: Read, *, again: bool) -> system.Message:
     return system.Message(read.member - 1, Ask(read.number, again), synchronous=True)
 
 
@@ -98,12 +98,12 @@ def receive(state: system.Local, body: object) -> system.Step | None:
     if not isinstance(state, Client):
         return system.Step(state)
     if isinstance(body, Applied):
-        return system.Step(_after_applied(state, body))
+        return system.Step(_check_applied(state, body))
     assert isinstance(body, Served)
-    return system.Step(_after_served(state, body))
+    return system.Step(_check_served(state, body))
 
 
-def _after_applied(state: Client, applied: Applied) -> system.Local:
+def _check_applied(state: Client, applied: Applied) -> system.Local:
     entry = applied.entry
     known = state.applied
     if entry.index != applied.after + 1:
@@ -121,7 +121,7 @@ def _describe_entry(entry: Entry) -> str:
     return f"{entry.term}/{entry.index} {entry.data.decode(errors='replace') or 'empty'}"
 
 
-def _after_served(state: Client, served: Served) -> system.Local:
+def _check_served(state: Client, served: Served) -> system.Local:
     read = next((pending for pending in state.waiting if pending.number == served.read), None)
     if read is None:
         return state  # an earlier attempt was served

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.impl.raft.types import Message, MessageType, StateType
 
-_ANSWERS = {
+_RESPONSE_LABELS = {
     MessageType.MsgVoteResp: ("vote_granted", "vote_rejected"),
     MessageType.MsgPreVoteResp: ("pre_vote_granted", "pre_vote_rejected"),
     MessageType.MsgAppResp: ("append_accepted", "append_rejected"),
@@ -28,25 +28,25 @@ _ROLES = {
 }
 
 
-def labels(
+def label_step(
     before: Running, cause: system.Event | system.Message, after: Running, sends: Sequence[system.Message]
 ) -> tuple[str, ...]:
     """Return the labels of a step, without duplicates."""
-    return tuple(dict.fromkeys((*_taken(cause), *_outcomes(before, after, sends))))
+    return tuple(dict.fromkeys((*_label_received_message(cause), *_label_outcomes(before, after, sends))))
 
 
-def _taken(cause: system.Event | system.Message) -> Iterator[str]:
+def _label_received_message(cause: system.Event | system.Message) -> Iterator[str]:
     if isinstance(cause, system.Message) and isinstance(cause.body, Message):
         yield cause.body.type.name
 
 
-def _outcomes(before: Running, after: Running, sends: Sequence[system.Message]) -> Iterator[str]:
+def _label_outcomes(before: Running, after: Running, sends: Sequence[system.Message]) -> Iterator[str]:
     if after == before and not sends:
         yield "ignored"
     for message in sends:
         body = message.body
-        if isinstance(body, Message) and body.type in _ANSWERS:
-            accepted, rejected = _ANSWERS[body.type]
+        if isinstance(body, Message) and body.type in _RESPONSE_LABELS:
+            accepted, rejected = _RESPONSE_LABELS[body.type]
             yield rejected if body.reject else accepted
         if isinstance(body, Served):
             yield "read_answered"
@@ -58,10 +58,10 @@ def _outcomes(before: Running, after: Running, sends: Sequence[system.Message]) 
         yield "commits"
     if not before.leads and after.log[0].index > before.log[0].index:
         yield "restores_snapshot"
-    yield from _membership(before, after)
+    yield from _label_membership_change(before, after)
 
 
-def _membership(before: Running, after: Running) -> Iterator[str]:
+def _label_membership_change(before: Running, after: Running) -> Iterator[str]:
     old = before.config
     new = after.config
     if new.is_joint and not old.is_joint:
@@ -74,7 +74,7 @@ def _membership(before: Running, after: Running) -> Iterator[str]:
         yield "promotes_learner"
 
 
-def possible(setup: Setup) -> tuple[str, ...]:
+def list_possible_labels(setup: Setup) -> tuple[str, ...]:
     """Return the labels that can occur with this setup."""
     can_promote = (setup.learners > 0 and (setup.promote or setup.replace)) or (setup.add_learner and setup.promote)
     has_heartbeats = setup.heartbeats > 0 or setup.endless_heartbeats or setup.reads > 0

@@ -16,11 +16,11 @@ from functools import cached_property
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.systems.raft.model import client
-from kubeproof.conformance.systems.raft.model.changes import LEAVE, menu
-from kubeproof.conformance.systems.raft.model.labels import labels
-from kubeproof.conformance.systems.raft.model.process import ELECTION_TICK, Process, Watch
+from kubeproof.conformance.systems.raft.model.changes import LEAVE, list_changes
+from kubeproof.conformance.systems.raft.model.labels import label_step
+from kubeproof.conformance.systems.raft.model.process import ELECTION_TICK, Process, TraceHooks
 from kubeproof.conformance.systems.raft.model.setup import Setup
-from kubeproof.conformance.systems.raft.model.state import Panicked, Running, Stopped, conf_state_of
+from kubeproof.conformance.systems.raft.model.state import Panicked, Running, Stopped, convert_to_conf_state
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeV2
 from kubeproof.impl.raft.errors import ErrProposalDropped, ErrStepPeerNotFound, RaftPanic
 from kubeproof.impl.raft.storage import StorageState
@@ -56,7 +56,7 @@ class Members:
     """The system. Component k is the member with id k + 1; the client, if there is one, comes after the members."""
 
     setup: Setup
-    watch: Watch | None = None
+    watch: TraceHooks | None = None
 
     @cached_property
     def _processes(self) -> dict[tuple[int, bool], Process]:
@@ -64,7 +64,7 @@ class Members:
 
     @cached_property
     def _budgets(self) -> dict[str, int | None]:
-        return self.setup.budgets()
+        return self.setup.collect_budgets()
 
     def initial(self) -> tuple[system.Local, ...]:
         """Every member starts from an empty disk with the first membership."""
@@ -80,20 +80,20 @@ class Members:
         budgets = self._budgets
         return (
             event
-            for event in self._events(component, state)
-            if all(budgets[budget] != 0 for budget in system.budgets_of(event.costs))
+            for event in self._generate_events(component, state)
+            if all(budgets[budget] != 0 for budget in system.list_budget_names(event.costs))
         )
 
-    def _events(self, component: int, state: system.Local) -> Iterator[system.Event]:
+    def _generate_events(self, component: int, state: system.Local) -> Iterator[system.Event]:
         member = component + 1
         setup = self.setup
         if component == setup.members:
-            yield from client.events(state, setup.ids)
+            yield from client.generate_client_events(state, setup.ids)
         if not isinstance(state, Running):
             return
-        yield from _clock(setup, member, state)
-        yield from _pending_work(state)
-        yield from _requests(setup, state)
+        yield from _generate_timer_events(setup, member, state)
+        yield from _generate_storage_events(state)
+        yield from _generate_requests(setup, state)
         if setup.may_crash(member):
             yield system.Event(RESTART, costs="crashes")
         if state.leads:
@@ -114,7 +114,7 @@ class Members:
             return system.Step(Stopped())
         if event.name in (CUT_OFF, RECONNECT):
             return system.Step(state._replace(cut_off=event.name == CUT_OFF))
-        return self._do(component + 1, state, event, lambda process: _EFFECTS[event.name](process, event.argument))
+        return self._run_step(component + 1, state, event, lambda process: _EFFECTS[event.name](process, event.argument))
 
     def receive(self, component: int, state: system.Local, message: system.Message) -> system.Step | None:
         """Apply a message. A stopped member discards it; a member that is cut off receives it only after it has reconnected."""
@@ -124,26 +124,26 @@ class Members:
         if not isinstance(state, Running):
             return None if message.synchronous else system.Step(state)
         if isinstance(body, client.Ask):
-            return self._do(component + 1, state, message, lambda process: _read(process, body))
+            return self._run_step(component + 1, state, message, lambda process: _read(process, body))
         assert isinstance(body, Message)
         if state.cut_off:
             return None
-        return self._do(component + 1, state, message, lambda process: process.node.step(body))
+        return self._run_step(component + 1, state, message, lambda process: process.node.step(body))
 
     # ---- steps
 
-    def _process(self, member: int, *, pre_vote: bool) -> Process:
+    def _get_process(self, member: int, *, pre_vote: bool) -> Process:
         key = member, pre_vote
         if key not in self._processes:
             self._processes[key] = Process(self.setup, member, pre_vote=pre_vote, watch=self.watch)
         return self._processes[key]
 
     def _restart(self, member: int, state: Running) -> system.Step:
-        stored = _after_crash(self.setup, state.storage)
+        stored = _recover_storage(self.setup, state.storage)
         return self._start(member, stored, pre_vote=self.setup.pre_vote)
 
     def _start(self, member: int, stored: StorageState, *, pre_vote: bool) -> system.Step:
-        process = self._process(member, pre_vote=pre_vote)
+        process = self._get_process(member, pre_vote=pre_vote)
         try:
             process.start(stored)
             process.settle()
@@ -151,10 +151,10 @@ class Members:
             return system.Step(Panicked(str(panic)))
         return system.Step(*process.export())
 
-    def _do(
+    def _run_step(
         self, member: int, state: Running, cause: system.Event | system.Message, effect: Callable[[Process], object]
     ) -> system.Step:
-        process = self._process(member, pre_vote=state.pre_vote)
+        process = self._get_process(member, pre_vote=state.pre_vote)
         process.restore(state)
         try:
             with suppress(ErrProposalDropped, ErrStepPeerNotFound):
@@ -163,10 +163,10 @@ class Members:
         except RaftPanic as panic:
             return system.Step(Panicked(str(panic)))
         reached, sends = process.export()
-        return system.Step(reached, sends, labels(state, cause, reached, sends))
+        return system.Step(reached, sends, label_step(state, cause, reached, sends))
 
 
-def _after_crash(setup: Setup, stored: StorageState) -> StorageState:
+def _recover_storage(setup: Setup, stored: StorageState) -> StorageState:
     """Return the storage after a crash: everything stored, unless an injected bug of the application loses some of it."""
     bugs = setup.application
     if bugs.empty_disk_at_restart:
@@ -178,7 +178,7 @@ def _after_crash(setup: Setup, stored: StorageState) -> StorageState:
     return stored
 
 
-def _clock(setup: Setup, member: int, state: Running) -> Iterator[system.Event]:
+def _generate_timer_events(setup: Setup, member: int, state: Running) -> Iterator[system.Event]:
     """Yield the events that stand for passing time. A follower's lease must expire before the follower campaigns."""
     if state.leads:
         yield system.Event(HEARTBEAT, costs=None if setup.endless_heartbeats else "heartbeats")
@@ -200,7 +200,7 @@ def _is_in_lease(setup: Setup, state: Running) -> bool:
     return setup.check_quorum and state.node.raft.lead != NO_ID and state.node.raft.election_elapsed < ELECTION_TICK
 
 
-def _pending_work(state: Running) -> Iterator[system.Event]:
+def _generate_storage_events(state: Running) -> Iterator[system.Event]:
     if state.ready is not None:
         yield system.Event(WRITTEN)
     if state.writes:
@@ -211,7 +211,7 @@ def _pending_work(state: Running) -> Iterator[system.Event]:
         yield system.Event(APPLY)
 
 
-def _requests(setup: Setup, state: Running) -> Iterator[system.Event]:
+def _generate_requests(setup: Setup, state: Running) -> Iterator[system.Event]:
     """Yield the requests of clients and administrators."""
     raft = state.node.raft
     if state.leads or (setup.forward_proposals and raft.lead != NO_ID):
@@ -220,8 +220,8 @@ def _requests(setup: Setup, state: Running) -> Iterator[system.Event]:
         yield system.Event(FORGET_LEADER)
     if not state.leads:
         return
-    current = conf_state_of(state.config)
-    for change in menu(setup, current):
+    current = convert_to_conf_state(state.config)
+    for change in list_changes(setup, current):
         yield system.Event(CHANGE, change, "changes")
     for voter in current.voters:
         yield system.Event(TRANSFER, voter, "transfers")
@@ -253,7 +253,7 @@ def _end_lease(process: Process, _: object) -> None:
     process.node.raft.election_elapsed = ELECTION_TICK
 
 
-def _leader_timeout(process: Process, _: object) -> None:
+def _time_out_leader(process: Process, _: object) -> None:
     """Run the tick at which a leader checks its quorum and aborts a transfer, without that tick's heartbeat."""
     raft = process.node.raft
     raft.election_elapsed = ELECTION_TICK - 1
@@ -280,7 +280,7 @@ def _read(process: Process, ask: client.Ask) -> None:
 _EFFECTS: Mapping[str, Callable[[Process, object], object]] = {
     CAMPAIGN: lambda process, _: process.node.campaign(),
     LEASE_ENDS: _end_lease,
-    ELECTION_TIMEOUT: _leader_timeout,
+    ELECTION_TIMEOUT: _time_out_leader,
     HEARTBEAT: lambda process, _: process.node.raft.step(Message(MessageType.MsgBeat)),
     PROPOSE: _propose,
     CHANGE: _change,
@@ -288,8 +288,8 @@ _EFFECTS: Mapping[str, Callable[[Process, object], object]] = {
     FORGET_LEADER: lambda process, _: process.node.forget_leader(),
     COMPACT: lambda process, _: process.compact(),
     REPORT_SNAPSHOT: _report_snapshot,
-    WRITTEN: lambda process, _: process.written(),
+    WRITTEN: lambda process, _: process.finish_write(),
     WRITE: lambda process, _: process.write_next(),
-    ANSWER: lambda process, _: process.deliver_answers(),
+    ANSWER: lambda process, _: process.deliver_responses(),
     APPLY: lambda process, _: process.apply_next(),
 }

@@ -13,16 +13,16 @@ from typing import ParamSpec
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.systems.raft.model.labels import possible
+from kubeproof.conformance.systems.raft.model.labels import list_possible_labels
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, Members, would_campaign
 from kubeproof.conformance.systems.raft.model.narration import narrate
-from kubeproof.conformance.systems.raft.model.prepare import prepared
-from kubeproof.conformance.systems.raft.model.properties import always, sometimes
+from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_state
+from kubeproof.conformance.systems.raft.model.properties import list_invariants, list_witnesses
 from kubeproof.conformance.systems.raft.model.record import record
-from kubeproof.conformance.systems.raft.model.recovery import recoverable
+from kubeproof.conformance.systems.raft.model.recovery import list_recovery_properties
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
-from kubeproof.conformance.systems.raft.model.symmetry import symmetry
+from kubeproof.conformance.systems.raft.model.symmetry import build_symmetry
 from kubeproof.impl.raft.types import Message
 
 P = ParamSpec("P")
@@ -31,7 +31,7 @@ LATER_CAMPAIGN = system.Event(CAMPAIGN, TERMS)
 
 
 @dataclass(frozen=True)
-class Begun(Members):
+class PreparedMembers(Members):
     """Members that start in a prepared state."""
 
     first: tuple[system.Local, ...] = ()
@@ -41,7 +41,7 @@ class Begun(Members):
 
 
 @dataclass(frozen=True)
-class Bounded(Begun):
+class TermBoundedMembers(PreparedMembers):
     """Members that also offer a campaign beyond the last term, so that the explorer can report that the bound cut it off."""
 
     def events(self, component: int, state: system.Local) -> Iterator[system.Event]:
@@ -55,20 +55,20 @@ class Bounded(Begun):
         return super().step(component, state, event)
 
 
-def model_of(setup: Setup) -> Model:
+def build_raft_model(setup: Setup) -> Model:
     """Build the model for a setup."""
-    first, _ = prepared(setup)
+    first, _ = prepare_initial_state(setup)
     names = [f"member {member}" for member in setup.ids]
     return Model(
-        Bounded(setup, first=tuple(first)),
+        TermBoundedMembers(setup, first=tuple(first)),
         tuple([*names, "client"] if setup.has_client else names),
         messages_max=setup.messages,
-        budgets=setup.budgets(),
-        symmetry=symmetry(setup),
-        always=always(setup),
-        sometimes=sometimes(setup),
-        recoverable=recoverable(setup),
-        labels=possible(setup),
+        budgets=setup.collect_budgets(),
+        symmetry=build_symmetry(setup),
+        always=list_invariants(setup),
+        sometimes=list_witnesses(setup),
+        recoverable=list_recovery_properties(setup),
+        labels=list_possible_labels(setup),
         describe=describe,
         narrate=narrate,
         record=lambda actions: record(setup, actions),
@@ -77,17 +77,17 @@ def model_of(setup: Setup) -> Model:
     )
 
 
-def _from(setup: Callable[P, Setup]) -> Callable[P, Model]:
+def _make_model_function(setup: Callable[P, Setup]) -> Callable[P, Model]:
     """Return a builder with the signature of `setup`, from which `kubeproof explore` reads the options and defaults."""
 
     @wraps(setup)
     def build(*args: P.args, **kwargs: P.kwargs) -> Model:
-        return model_of(setup(*args, **kwargs))
+        return build_raft_model(setup(*args, **kwargs))
 
     return build
 
 
-model = _from(Setup)
+model = _make_model_function(Setup)
 
 
 def describe(value: object) -> str:

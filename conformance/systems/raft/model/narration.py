@@ -57,27 +57,27 @@ _VOTES = {MessageType.MsgVoteResp: "vote", MessageType.MsgPreVoteResp: "pre-vote
 
 def narrate(path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
     """Return a sentence for each step of a path."""
-    return [_narrated(states, action) for states, action in path]
+    return [_narrate_action(states, action) for states, action in path]
 
 
-def _narrated(states: tuple[Local, ...], action: Action) -> Narrated:
+def _narrate_action(states: tuple[Local, ...], action: Action) -> Narrated:
     if not action.taken:
         assert action.message is not None
         body = action.message.body
         assert isinstance(body, Message)
         verb = "drops" if action.name == system.DROP else "duplicates"
-        return Narrated("network", f"the network {verb} {_message(body)} to member {body.to}")
+        return Narrated("network", f"the network {verb} {_describe_message(body)} to member {body.to}")
     reached = [part.step.state for part in action.taken]
     contradictions = dict.fromkeys(state.how for state in reached if isinstance(state, client.Contradicted))
     # The client's own steps only send a read, or take note of what a member has done.
     [taken] = [part for part in action.taken if not isinstance(states[part.component], client.Client | client.Contradicted)]
     actor = f"member {taken.component + 1}"
-    return Narrated(actor, "; ".join([f"{actor} {_predicate(states[taken.component], taken)}", *contradictions]))
+    return Narrated(actor, "; ".join([f"{actor} {_describe_step(states[taken.component], taken)}", *contradictions]))
 
 
-def _predicate(before: Local, taken: Taken) -> str:
+def _describe_step(before: Local, taken: Taken) -> str:
     """Return the sentence about a member's step, without its subject."""
-    cause = _cause(taken.cause)
+    cause = _describe_cause(taken.cause)
     after = taken.step.state
     if isinstance(after, Panicked):
         return f"{cause}, and panics: {after.reason}"
@@ -86,29 +86,29 @@ def _predicate(before: Local, taken: Taken) -> str:
     if not isinstance(after, Running):
         return cause
     sent = [message.body for message in taken.step.sends]
-    responses = [*filter(None, map(_response, sent))]
+    responses = [*filter(None, map(_describe_response, sent))]
     received = taken.cause.body if isinstance(taken.cause, system.Message) else None
     if responses and isinstance(received, Message) and received.type in (MessageType.MsgVote, MessageType.MsgPreVote):
         clauses = responses  # they name the candidate and the term
     elif received is not None and after == before and not sent:
         clauses = [cause, "changes nothing"]
     else:
-        clauses = [cause, *_changes(before, after), *responses]
+        clauses = [cause, *_describe_changes(before, after), *responses]
     *first, last = clauses
     state = str(after).replace(after.role.name, f"{_ROLES[after.role]},", 1)
     return f"{', '.join(first)}{', and ' if first else ''}{last} ({state})"
 
 
-def _cause(cause: system.Event | system.Message) -> str:
+def _describe_cause(cause: system.Event | system.Message) -> str:
     if isinstance(cause, system.Message):
         if isinstance(cause.body, client.Ask):
             return f"receives read {cause.body.read} from a client{' again' if cause.body.again else ''}"
         assert isinstance(cause.body, Message)
-        return f"receives {_message(cause.body)}"
+        return f"receives {_describe_message(cause.body)}"
     argument: Any = cause.argument
     match cause.name:
         case member.CHANGE:
-            return f"receives a proposal to {_membership(argument)}"
+            return f"receives a proposal to {_describe_conf_change(argument)}"
         case member.TRANSFER:
             return f"receives a request to transfer leadership to member {argument}"
         case member.REPORT_SNAPSHOT:
@@ -116,14 +116,14 @@ def _cause(cause: system.Event | system.Message) -> str:
     return _EVENTS[cause.name]
 
 
-def _membership(change: ConfChange | ConfChangeV2) -> str:
+def _describe_conf_change(change: ConfChange | ConfChangeV2) -> str:
     if change == LEAVE:
         return "leave the joint configuration"
     singles = change.changes if isinstance(change, ConfChangeV2) else (change,)
     return " and ".join(_CHANGES[single.type].format(single.node_id) for single in singles)
 
 
-def _message(body: Message) -> str:
+def _describe_message(body: Message) -> str:
     """Return a message as a noun, with its term and its sender."""
     if body.type in _VOTES:
         what = f"a {'rejected ' if body.reject else ''}{_VOTES[body.type]}"
@@ -144,7 +144,7 @@ def _message(body: Message) -> str:
     return f"{what}{term} from member {body.from_}"
 
 
-def _changes(before: Running, after: Running) -> Iterator[str]:
+def _describe_changes(before: Running, after: Running) -> Iterator[str]:
     if after.role is not before.role or after.term != before.term:
         yield f"becomes {_ROLES[after.role]} in term {after.term}"
     if after.commit > before.commit:
@@ -153,7 +153,7 @@ def _changes(before: Running, after: Running) -> Iterator[str]:
         yield f"changes its voters to {after.config.voters}"
 
 
-def _response(body: object) -> str | None:
+def _describe_response(body: object) -> str | None:
     """Return what a member decides by sending a message, if that is a decision."""
     if isinstance(body, client.Served):
         return f"serves read {body.read} at index {body.index}"

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.explore import system
-from kubeproof.conformance.systems.raft.model.canonical import by_receiver, canonical
+from kubeproof.conformance.systems.raft.model.canonical import canonicalize_node, sort_by_receiver
 from kubeproof.conformance.systems.raft.model.client import Applied, Served
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
@@ -41,7 +41,7 @@ STATES_MAX = 1 << 13
 """How many local states a process interns. The explorer recognizes the same object faster than an equal one."""
 
 
-class Watch(NamedTuple):
+class TraceHooks(NamedTuple):
     """Callbacks for Raft's trace events and for the application's events (impl/cluster/watcher.py)."""
 
     trace: Tracer
@@ -51,7 +51,7 @@ class Watch(NamedTuple):
 class Process:
     """A member's process. It is reused for many steps, each beginning with `restore`, because creating a node is slower."""
 
-    def __init__(self, setup: Setup, member: int, *, pre_vote: bool, watch: Watch | None) -> None:
+    def __init__(self, setup: Setup, member: int, *, pre_vote: bool, watch: TraceHooks | None) -> None:
         self.setup = setup
         self.id = member
         self.pre_vote = pre_vote
@@ -59,7 +59,7 @@ class Process:
         self.storage = MemoryStorage()
         self.applied = 0
         self._states: dict[Running, Running] = {}
-        self.node = RawNode(self._config(None))
+        self.node = RawNode(self._build_config(None))
         self.node.raft.trace = None if watch is None else watch.trace  # creating the node is not an event of the run
         self._forget()
 
@@ -80,7 +80,7 @@ class Process:
         self._forget()
         self.storage.restore(stored)
         self.applied = stored.snapshot.index
-        self.node = RawNode(self._config(None if self.watch is None else self.watch.trace))
+        self.node = RawNode(self._build_config(None if self.watch is None else self.watch.trace))
 
     def restore(self, state: Running) -> None:
         """Continue from a local state."""
@@ -99,14 +99,14 @@ class Process:
 
     def export(self) -> tuple[Running, tuple[system.Message, ...]]:
         """Return the local state that was reached, and the messages that were sent."""
-        node = canonical(self.node.export_state(), self.setup)
+        node = canonicalize_node(self.node.export_state(), self.setup)
         pending_work = tuple(self.writes), tuple(self.answers), tuple(self.applies), self.ready, tuple(self.reads)
         state = Running(self.id, node, self.storage.export(), *pending_work, self.pre_vote, self.cut_off)
         if len(self._states) == STATES_MAX:
             self._states.clear()
         return self._states.setdefault(state, state), tuple(self._sent)
 
-    def _config(self, trace: Tracer | None) -> Config:
+    def _build_config(self, trace: Tracer | None) -> Config:
         setup = self.setup
         return Config(
             id=self.id,
@@ -135,7 +135,7 @@ class Process:
         while self.ready is None and self.node.has_ready():
             ready = self.node.ready()
             if self.setup.asynchronous:
-                self._hand_out(ready)
+                self._dispatch_to_threads(ready)
             elif self.setup.apply_while_writing:
                 self._apply_and_write(ready)
             else:
@@ -150,11 +150,11 @@ class Process:
 
     def _apply_and_write(self, ready: Ready) -> None:
         self._apply(ready.committed_entries)
-        self.ready = ready._replace(messages=by_receiver(ready.messages))
+        self.ready = ready._replace(messages=sort_by_receiver(ready.messages))
         if not ready.must_sync:
-            self.written()
+            self.finish_write()
 
-    def written(self) -> None:
+    def finish_write(self) -> None:
         """Complete the write of the pending Ready."""
         ready = self.ready
         self.ready = None
@@ -166,7 +166,7 @@ class Process:
 
     # ---- the append thread and the apply thread
 
-    def _hand_out(self, ready: Ready) -> None:
+    def _dispatch_to_threads(self, ready: Ready) -> None:
         self._confirm(ready.read_states)
         for message in ready.messages:
             if message.to == LOCAL_APPEND_THREAD:
@@ -180,8 +180,8 @@ class Process:
 
     def _hand_to_append_thread(self, work: Message) -> None:
         if self.setup.application.sent_before_written:
-            self._send(self._to_others(work.responses))
-        self.writes.append(work._replace(responses=by_receiver(work.responses)))
+            self._send(self._select_remote(work.responses))
+        self.writes.append(work._replace(responses=sort_by_receiver(work.responses)))
         if not self._is_slow(self.setup.slow_writes):
             self.write_next()
 
@@ -190,14 +190,14 @@ class Process:
         work = self.writes.pop(0)
         self._store(work.snapshot, work.entries, HardState(work.term, work.vote, work.commit))
         if not self.setup.application.sent_before_written:
-            self._send(self._to_others(work.responses))
+            self._send(self._select_remote(work.responses))
         own_responses = tuple([message for message in work.responses if message.to == self.id])
         if own_responses:
             self.answers.append(own_responses)
             if not self._is_slow(self.setup.slow_answers):
-                self.deliver_answers()
+                self.deliver_responses()
 
-    def deliver_answers(self) -> None:
+    def deliver_responses(self) -> None:
         """Deliver the responses of the oldest completed write to the node."""
         for message in self.answers.pop(0):
             self.node.step(message)
@@ -212,7 +212,7 @@ class Process:
     def _is_slow(self, count: int) -> bool:
         return self.setup.is_among_last(self.id, count, self.setup.ids)
 
-    def _to_others(self, messages: Iterable[Message]) -> list[Message]:
+    def _select_remote(self, messages: Iterable[Message]) -> list[Message]:
         return [message for message in messages if message.to != self.id]
 
     # ---- storing, sending, applying

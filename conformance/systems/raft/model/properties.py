@@ -19,36 +19,36 @@ from kubeproof.conformance.systems.raft.model.state import Panicked, Running
 from kubeproof.impl.raft.types import Entry, EntryType, StateType
 
 
-def of_running(holds: Callable[[Running], bool]) -> Callable[[Local], bool]:
+def restrict_to_running(holds: Callable[[Running], bool]) -> Callable[[Local], bool]:
     """Make a predicate hold trivially for stopped and panicked members. Panics violate a property of their own."""
 
     @wraps(holds)
-    def of_any(state: Local) -> bool:
+    def check(state: Local) -> bool:
         return not isinstance(state, Running) or holds(state)
 
-    return of_any
+    return check
 
 
-def of_two_running(holds: Callable[[Running, Running], bool]) -> Callable[[Local, Local], bool]:
+def restrict_to_two_running(holds: Callable[[Running, Running], bool]) -> Callable[[Local, Local], bool]:
     """Make a predicate on two members hold trivially unless both are running."""
 
     @wraps(holds)
-    def of_any(one: Local, other: Local) -> bool:
+    def check(one: Local, other: Local) -> bool:
         return not (isinstance(one, Running) and isinstance(other, Running)) or holds(one, other)
 
-    return of_any
+    return check
 
 
 # ---- Raft paper, figure 3
 
 
-@of_two_running
+@restrict_to_two_running
 def election_safety(one: Running, other: Running) -> bool:
     """Two leaders have different terms."""
     return not (one.leads and other.leads and one.term == other.term)
 
 
-@of_two_running
+@restrict_to_two_running
 def log_matching(one: Running, other: Running) -> bool:
     """If two logs have an entry with the same term and index, they are identical up to it.
 
@@ -64,19 +64,19 @@ def log_matching(one: Running, other: Running) -> bool:
     return _agree(mine, theirs, last_shared)
 
 
-@of_two_running
+@restrict_to_two_running
 def state_machine_safety(one: Running, other: Running) -> bool:
     """Two members have the same entries up to the lower of their commit indexes."""
     return _agree(one.log, other.log, min(one.commit, other.commit))
 
 
-@of_two_running
+@restrict_to_two_running
 def leader_completeness(one: Running, other: Running) -> bool:
     """A leader has all entries that are committed at members of the same or an earlier term."""
-    return _complete(one, other) and _complete(other, one)
+    return _has_committed_entries(one, other) and _has_committed_entries(other, one)
 
 
-def _complete(leader: Running, member: Running) -> bool:
+def _has_committed_entries(leader: Running, member: Running) -> bool:
     if not leader.leads or member.term > leader.term:
         return True
     return leader.log[-1].index >= member.commit and _agree(leader.log, member.log, member.commit)
@@ -98,26 +98,26 @@ def _agree(mine: tuple[Entry, ...], theirs: tuple[Entry, ...], last: int) -> boo
 # ---- votes and membership
 
 
-@of_two_running
+@restrict_to_two_running
 def votes_are_kept(one: Running, other: Running) -> bool:
     """A vote counted by a candidate is still the voter's vote while the voter is in that term."""
-    return _kept(one, other) and _kept(other, one)
+    return _is_vote_kept(one, other) and _is_vote_kept(other, one)
 
 
-def _kept(candidate: Running, voter: Running) -> bool:
+def _is_vote_kept(candidate: Running, voter: Running) -> bool:
     if candidate.role is not StateType.StateCandidate or candidate.term != voter.term:
         return True
     counted = dict(candidate.node.raft.tracker.votes)
     return not counted.get(voter.id, False) or voter.node.raft.vote == candidate.id
 
 
-@of_running
+@restrict_to_running
 def campaigns_by_the_newest_membership(member: Running) -> bool:
     """A candidate has applied every membership change that it knows to be committed."""
     return not member.campaigns or all(change.index > member.commit for change in member.changes)
 
 
-@of_running
+@restrict_to_running
 def one_change_at_a_time(member: Running) -> bool:
     """A leader proposes a membership change only after all earlier ones were applied.
 
@@ -127,7 +127,7 @@ def one_change_at_a_time(member: Running) -> bool:
     return not member.leads or all(change.term < member.term for change in changes[1:])
 
 
-@of_running
+@restrict_to_running
 def commit_quorum(member: Running) -> bool:
     """Entries committed by a leader in its own term are acknowledged by a quorum of its voters."""
     own = [entry.index for entry in member.log[1:] if entry.index <= member.commit and entry.term == member.term]
@@ -145,7 +145,7 @@ def no_panic(state: Local) -> bool:
 # ---- properties of clients
 
 
-def keeps(property_id: str) -> Callable[[Local], bool]:
+def make_client_invariant(property_id: str) -> Callable[[Local], bool]:
     """Return the predicate that the client has found no violation of the property with this id."""
     return lambda state: not (isinstance(state, Contradicted) and state.promise == property_id)
 
@@ -170,17 +170,21 @@ MEMBERSHIP = (
     Property("one_change_at_a_time", "A leader accepts no membership change while another is unapplied.", one_change_at_a_time),
 )
 CLIENT = (
-    Property("applied_in_order", "Entries are applied in order, without gaps.", keeps("applied_in_order")),
+    Property("applied_in_order", "Entries are applied in order, without gaps.", make_client_invariant("applied_in_order")),
     Property(
         "acknowledged_writes_survive",
         "An applied, and so acknowledged, entry is never replaced.",
-        keeps("acknowledged_writes_survive"),
+        make_client_invariant("acknowledged_writes_survive"),
     ),
-    Property("reads_are_linearizable", "A read observes all that was applied before it.", keeps("reads_are_linearizable")),
+    Property(
+        "reads_are_linearizable",
+        "A read observes all that was applied before it.",
+        make_client_invariant("reads_are_linearizable"),
+    ),
 )
 
 
-def always(setup: Setup) -> tuple[Property, ...]:
+def list_invariants(setup: Setup) -> tuple[Property, ...]:
     """Return the invariants. `commit_quorum` needs a fixed membership: a new quorum may lack what an old one acknowledged."""
     invariants = [PANIC, *PAPER]
     if setup.changes:
@@ -195,34 +199,34 @@ def always(setup: Setup) -> tuple[Property, ...]:
 # ---- witnesses
 
 
-def elected(state: Local) -> bool:
+def is_elected(state: Local) -> bool:
     """A member is leader."""
     return isinstance(state, Running) and state.leads
 
 
-def committed(state: Local) -> bool:
+def has_committed_proposal(state: Local) -> bool:
     """A proposal is committed."""
     return isinstance(state, Running) and any(
         entry.data and entry.type is EntryType.EntryNormal for entry in state.log if entry.index <= state.commit
     )
 
 
-def joint(state: Local) -> bool:
+def is_joint(state: Local) -> bool:
     """The membership is joint."""
     return isinstance(state, Running) and state.config.is_joint
 
 
-def snapshot_installed(state: Local) -> bool:
+def has_installed_snapshot(state: Local) -> bool:
     """A follower's log begins after a snapshot."""
     return isinstance(state, Running) and not state.leads and state.storage.snapshot.index > 0
 
 
-def sometimes(setup: Setup) -> tuple[Property, ...]:
+def list_witnesses(setup: Setup) -> tuple[Property, ...]:
     """Return the witnesses: the states that a meaningful search with this setup must reach."""
     first = setup.conf_state
     replaced = first.voters[-1]
 
-    def joint_left(state: Local) -> bool:
+    def has_left_joint(state: Local) -> bool:
         return (
             isinstance(state, Running)
             and not state.config.is_joint
@@ -230,29 +234,29 @@ def sometimes(setup: Setup) -> tuple[Property, ...]:
             and replaced not in state.config.voters.incoming
         )
 
-    def promoted(state: Local) -> bool:
+    def has_promoted(state: Local) -> bool:
         return isinstance(state, Running) and any(
             member in state.config.voters.incoming for member in (*first.learners, *setup.spare_ids)
         )
 
-    def answered(state: Local) -> bool:
+    def has_served_read(state: Local) -> bool:
         return isinstance(state, Client) and state.asked > len(state.waiting)
 
-    def transferred(state: Local) -> bool:
+    def has_transferred(state: Local) -> bool:
         return isinstance(state, Running) and state.leads and state.id != 1 and state.term > 1
 
     changes_to_leave_joint = 2 if setup.explicit else 1
     choices = (
-        (True, Property("elected", "A leader is elected.", elected)),
-        (setup.proposals > 0, Property("committed", "A proposal is committed.", committed)),
-        (setup.changes > 0 and setup.replace, Property("joint", "The membership becomes joint.", joint)),
+        (True, Property("elected", "A leader is elected.", is_elected)),
+        (setup.proposals > 0, Property("committed", "A proposal is committed.", has_committed_proposal)),
+        (setup.changes > 0 and setup.replace, Property("joint", "The membership becomes joint.", is_joint)),
         (
             setup.changes >= changes_to_leave_joint and setup.replace,
-            Property("joint_left", "A joint membership is left.", joint_left),
+            Property("joint_left", "A joint membership is left.", has_left_joint),
         ),
-        (setup.changes > 0 and setup.promote, Property("promoted", "A learner becomes a voter.", promoted)),
-        (setup.compactions > 0, Property("snapshot_installed", "A follower installs a snapshot.", snapshot_installed)),
-        (setup.reads > 0, Property("answered", "A read gets a response.", answered)),
-        (setup.transfers > 0, Property("transferred", "Another member is leader after a transfer.", transferred)),
+        (setup.changes > 0 and setup.promote, Property("promoted", "A learner becomes a voter.", has_promoted)),
+        (setup.compactions > 0, Property("snapshot_installed", "A follower installs a snapshot.", has_installed_snapshot)),
+        (setup.reads > 0, Property("answered", "A read gets a response.", has_served_read)),
+        (setup.transfers > 0, Property("transferred", "Another member is leader after a transfer.", has_transferred)),
     )
     return tuple(witness for is_expected, witness in choices if is_expected)

@@ -12,8 +12,8 @@ from dataclasses import replace
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Action, Local
 from kubeproof.conformance.systems.raft.model.member import CUT_OFF, RECONNECT, RESTART, STOP, Members
-from kubeproof.conformance.systems.raft.model.prepare import before, prepared
-from kubeproof.conformance.systems.raft.model.process import Watch
+from kubeproof.conformance.systems.raft.model.prepare import build_preparing_members, prepare_initial_state
+from kubeproof.conformance.systems.raft.model.process import TraceHooks
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
@@ -26,23 +26,23 @@ def record(setup: Setup, actions: Sequence[Action]) -> list[raft_events.Event]:
     """Take the steps again, starting with the prepared ones, and record their events."""
     events: list[raft_events.Event] = []
     recorder = _Observer(events)
-    watch = Watch(recorder.trace, recorder.observe)
-    _, preparation = prepared(setup)
-    preparing = replace(before(setup), watch=watch)
+    watch = TraceHooks(recorder.trace, recorder.observe)
+    _, preparation = prepare_initial_state(setup)
+    preparing = replace(build_preparing_members(setup), watch=watch)
     states = list(preparing.initial())
-    _retake(recorder, preparing, states, preparation)
-    _retake(recorder, Members(setup, watch), states, actions)
+    _replay(recorder, preparing, states, preparation)
+    _replay(recorder, Members(setup, watch), states, actions)
     return events
 
 
-def _retake(recorder: Recorder, members: Members, states: list[Local], actions: Sequence[Action]) -> None:
+def _replay(recorder: Recorder, members: Members, states: list[Local], actions: Sequence[Action]) -> None:
     for action in actions:
         if not action.taken:
             assert action.message is not None
             assert isinstance(action.message.body, Message)
             recorder.network(action.name, 0, 0, action.message.body)
         for component, cause, _ in action.taken:
-            _note(recorder, members, component, states[component], cause)
+            _record_fault(recorder, members, component, states[component], cause)
             if isinstance(cause, system.Message):
                 step = members.receive(component, states[component], cause)
             else:
@@ -53,7 +53,9 @@ def _retake(recorder: Recorder, members: Members, states: list[Local], actions: 
                 recorder.observe("panic", component + 1, {"reason": step.state.reason})
 
 
-def _note(recorder: Recorder, members: Members, component: int, state: Local, cause: system.Event | system.Message) -> None:
+def _record_fault(
+    recorder: Recorder, members: Members, component: int, state: Local, cause: system.Event | system.Message
+) -> None:
     """Record what the environment does to a member: crashes and partitions."""
     if not isinstance(cause, system.Event) or not isinstance(state, Running):
         return

@@ -148,7 +148,7 @@ class Setup:
     def max_size_per_msg(self) -> int:
         return self.page_bytes or NO_LIMIT
 
-    def budgets(self) -> dict[str, int | None]:
+    def collect_budgets(self) -> dict[str, int | None]:
         """Return the limit of each budget, or None for no limit. Network faults occur only if they are listed."""
         counted = ("proposals", "crashes", "heartbeats", "stops", "partitions", "transfers", "changes", "compactions")
         network = {"drops": None if self.lossy else self.drops, "duplicates": self.duplicates}

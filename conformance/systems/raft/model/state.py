@@ -80,22 +80,22 @@ class Running(NamedTuple):
     def __str__(self) -> str:
         first, *log = self.log
         compacted = f"..{first.index} " if first.index else ""
-        text = f"{self.role.name} term {self.term} commit {self.commit} log [{compacted}{' '.join(map(_entry, log))}]"
+        text = f"{self.role.name} term {self.term} commit {self.commit} log [{compacted}{' '.join(map(_format_entry, log))}]"
         if self.config.is_joint:
             text += f" voters {self.config.voters}"
-        for queue, what in self._waiting():
+        for queue, what in self._list_queues():
             if queue:
                 text += f", {len(queue)} {what}"
         if self.cut_off:
             text += ", cut off"
         return text
 
-    def _waiting(self) -> tuple[tuple[tuple[object, ...], str], ...]:
+    def _list_queues(self) -> tuple[tuple[tuple[object, ...], str], ...]:
         writes = self.writes if self.ready is None else (self.ready,)
         return (writes, "to write"), (self.answers, "responses"), (self.applies, "to apply"), (self.reads, "reads to serve")
 
 
-def _entry(entry: Entry) -> str:
+def _format_entry(entry: Entry) -> str:
     kind = "" if entry.type is EntryType.EntryNormal else "c"
     return f"{entry.term}/{entry.index}{kind}"
 
@@ -110,7 +110,7 @@ class Stopped(NamedTuple):
     """A member that has stopped permanently."""
 
 
-def conf_state_of(config: TrackerConfig) -> ConfState:
+def convert_to_conf_state(config: TrackerConfig) -> ConfState:
     """Return a membership in the form that snapshots store."""
     return ConfState(
         voters=tuple(sorted(config.voters.incoming)),

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.raft.trace.node import Replica, is_majority
 from kubeproof.conformance.systems.raft.trace.properties import PROPERTIES, Property
 from kubeproof.conformance.systems.raft.trace.violation import Evidence
 
-NOBODY = Membership((), ())
+UNKNOWN_MEMBERSHIP = Membership((), ())
 
 
 class Server(Replica):
@@ -48,36 +48,36 @@ class Server(Replica):
         self.other_logs: list[Log] = []
         self.term_line = self.commit_line = self.applied_line = 0
         # The membership before the last change, which may have decided the next commit index.
-        self.former = NOBODY
+        self.former = UNKNOWN_MEMBERSHIP
         # The indexes of snapshots from which the state machine may resume.
         self.snapshots: list[int] = []
         # By candidate and term: its request, and whether its log was up to date when that arrived.
         self.requests: dict[tuple[str, int], tuple[int, int, Evidence, bool]] = {}
 
-    def logs(self) -> list[Log]:
+    def list_possible_logs(self) -> list[Log]:
         """Return every log that the node may have, the most likely first."""
         return [self.log, *self.other_logs]
 
-    def settle(self, fits: Callable[[Log], bool]) -> bool:
+    def narrow_logs(self, fits: Callable[[Log], bool]) -> bool:
         """Rule out the logs that do not fit an event. Returns False, and changes nothing, if none fits."""
-        fitting = [log for log in self.logs() if fits(log)]
+        fitting = [log for log in self.list_possible_logs() if fits(log)]
         if fitting:
             self.log, *self.other_logs = fitting
         return bool(fitting)
 
-    def membership(self) -> Membership:
+    def get_membership(self) -> Membership:
         """Return the membership that the node has reported last."""
         return Membership(self.voters, self.outgoing)
 
-    def last_term(self) -> Evidence | None:
+    def cite_last_term(self) -> Evidence | None:
         """Return the line on which the node's current term started, as evidence."""
         return Evidence(self.term_line, f"node {self.id} enters term {self.term}") if self.term_line else None
 
-    def last_commit(self) -> Evidence | None:
+    def cite_last_commit(self) -> Evidence | None:
         """Return the line that revealed the node's commit index, as evidence."""
         return Evidence(self.commit_line, f"node {self.id} has commit index {self.commit}") if self.commit_line else None
 
-    def last_applied(self) -> Evidence | None:
+    def cite_last_applied(self) -> Evidence | None:
         """Return the line that revealed the node's applied index, as evidence."""
         what = f"the state machine of node {self.id} has the entries up to {self.applied}"
         return Evidence(self.applied_line, what) if self.applied_line else None

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
 
@@ -71,9 +71,9 @@ class Durable:
 
     def replace(self, log: Log) -> None:
         """Record that a leader replaces entries, so that only those shared with `log` have to survive."""
-        self.log = self.log.at(common_prefix(self.log, log))
+        self.log = self.log.take_prefix(measure_common_prefix(self.log, log))
         for promise in self.promises.values():
-            promise.log = promise.log.at(common_prefix(promise.log, log))
+            promise.log = promise.log.take_prefix(measure_common_prefix(promise.log, log))
 
     def require_vote(self, term: int, vote: str) -> None:
         """Raise a Violation if a restart with this term and vote has lost the stored ones."""
@@ -84,7 +84,7 @@ class Durable:
             reason = f"it has lost its vote for node {self.vote} in term {term} in a restart"
             raise Violation(DURABLE_STATE, self.node, reason, evidence=self.vote_shown)
 
-    def lost_entries(self, kept: int) -> Violation:
+    def explain_lost_entries(self, kept: int) -> Violation:
         """Return the violation for a restart that has only the first `kept` of the stored entries."""
         lost = f"entry {kept + 1}" if kept + 1 == self.log.last else f"the entries {kept + 1} to {self.log.last}"
         evidence = Evidence(self.log_line, f"node {self.node} has stored the entries up to {self.log.last}")
@@ -93,7 +93,7 @@ class Durable:
     def restart(self, term: int, vote: str, logs: list[Log], line: int) -> None:
         """Record what the node has read from its storage, with one of `logs`. Responses that promised more must never arrive."""
         for key, promise in self.promises.items():
-            shared = max(common_prefix(promise.log, log) for log in logs)
+            shared = max(measure_common_prefix(promise.log, log) for log in logs)
             kept = promise.index if shared == promise.log.last else shared
             promised_term = key[2]
             if term < promised_term or (term == promised_term and promise.vote not in ("", vote)):
@@ -104,10 +104,10 @@ class Durable:
             else:
                 self.past[key] = PastPromise(max(promise.index, earlier.index), promise.line, max(kept, earlier.kept), line)
         self.promises = {}
-        self.keep_vote(term, vote, Evidence(line, f"node {self.node} starts in term {term} {with_vote(vote)}"))
-        self.keep_log(logs[0].at(min(common_prefix(logs[0], log) for log in logs)), line)
+        self.keep_vote(term, vote, Evidence(line, f"node {self.node} starts in term {term} {describe_vote(vote)}"))
+        self.keep_log(logs[0].take_prefix(min(measure_common_prefix(logs[0], log) for log in logs)), line)
 
 
-def with_vote(vote: str) -> str:
+def describe_vote(vote: str) -> str:
     """Describe a stored vote as part of a sentence."""
     return f"with its vote for node {vote}" if vote else "without a vote"

@@ -26,11 +26,11 @@ from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violati
 
 FROM_LEADER = frozenset({"MsgApp", "MsgHeartbeat", "MsgSnap"})
 RESPONSES = frozenset({"MsgVoteResp", "MsgAppResp"})
-JUDGED = FROM_LEADER | RESPONSES | {"MsgVote"}
+CHECKED_TYPES = FROM_LEADER | RESPONSES | {"MsgVote"}
 
 
 def send(cluster: PaperCluster, node: Server, message: Message) -> None:
-    """Check a message that is sent or queued, and record what it promises. Its type must be in `JUDGED`."""
+    """Check a message that is sent or queued, and record what it promises. Its type must be in `CHECKED_TYPES`."""
     kind = message.type
     vote = ""
     log = cluster.empty
@@ -54,9 +54,9 @@ def send(cluster: PaperCluster, node: Server, message: Message) -> None:
 def require_leader(cluster: PaperCluster, node: Server, message: Message) -> None:
     """Only the node that was elected in a term sends entries, heartbeats and snapshots of that term."""
     cluster.checked.add(LEADER_ONLY.id)
-    if not rules.has_led(cluster, node, message.term):
+    if not rules.was_elected(cluster, node, message.term):
         reason = f"it sends a {message.type} of term {message.term}, in which it was not elected"
-        raise Violation(LEADER_ONLY, node.id, reason, evidence=(cluster.elected(message.term),))
+        raise Violation(LEADER_ONLY, node.id, reason, evidence=(cluster.cite_election(message.term),))
 
 
 def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
@@ -65,11 +65,11 @@ def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None
     if message.term != node.term or node.role != "StateCandidate":
         return
     claimed = message.log_term, message.index
-    if node.settle(lambda log: log.last == message.index and log.last_term() in (None, message.log_term)):
+    if node.narrow_logs(lambda log: log.last == message.index and log.get_last_term() in (None, message.log_term)):
         node.log.segment.learn_term(message.index, message.log_term)
-    elif all(claimed > (log.last_term() or 0, log.last) for log in node.logs()):
+    elif all(claimed > (log.get_last_term() or 0, log.last) for log in node.list_possible_logs()):
         reason = "it requests votes with a last entry that it does not have"
-        expected = f"{node.log.last_term()}/{node.log.last}"
+        expected = f"{node.log.get_last_term()}/{node.log.last}"
         got = f"{message.log_term}/{message.index}"
         raise Violation(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", expected, got)
 
@@ -85,8 +85,8 @@ def _grant_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
         raise Violation(MESSAGE_ORIGIN, node.id, reason)
     last_term, last_index, evidence, was_up_to_date = request
     cluster.checked.add(VOTE_UP_TO_DATE.id)
-    if not was_up_to_date and not node.settle(lambda log: safety.is_up_to_date(last_term, last_index, log)):
-        raise safety.behind(node, last_term, last_index, evidence)
+    if not was_up_to_date and not node.narrow_logs(lambda log: safety.is_up_to_date(last_term, last_index, log)):
+        raise safety.explain_outdated_candidate(node, last_term, last_index, evidence)
 
 
 def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
@@ -95,59 +95,63 @@ def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
     term = message.term
     reign = cluster.reigns.get(term)
 
-    def is_leaders(log: Log) -> bool:
+    def matches_leader(log: Log) -> bool:
         if index > log.last:
             return False
         if reign is not None and index <= reign.elected.last:
-            return log.at(index) == reign.elected.at(index)
-        return reign is None or (log.at(index).last_term() or 0) >= term
+            return log.take_prefix(index) == reign.elected.take_prefix(index)
+        return reign is None or (log.take_prefix(index).get_last_term() or 0) >= term
 
     if term < node.term:  # a later leader may have replaced the entries since
-        return node.log.at(index) if reign is not None and all(map(is_leaders, node.logs())) else cluster.empty
+        return (
+            node.log.take_prefix(index)
+            if reign is not None and all(map(matches_leader, node.list_possible_logs()))
+            else cluster.empty
+        )
     cluster.checked.add(LOG_MATCHING.id)
-    if not node.settle(is_leaders):
-        if index > max(log.last for log in node.logs()):
+    if not node.narrow_logs(matches_leader):
+        if index > max(log.last for log in node.list_possible_logs()):
             reason = f"it acknowledges the entries up to {index}, but has only those up to {node.log.last}"
         else:
             reason = f"it acknowledges entry {index}, but has another one there than the leader of term {term}"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(cluster.elected(term),))
-    return node.log.at(index)
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(cluster.cite_election(term),))
+    return node.log.take_prefix(index)
 
 
 def was_sent(sender: Server, message: Message) -> bool:
     """Return whether the sender has sent a message of this type, receiver and term that acknowledges at least as much."""
     key = (message.type, message.to, message.term, message.reject)
-    index = _acknowledged(message)
+    index = _get_acknowledged_index(message)
     return any(
         promise is not None and index <= promise.index
         for promise in (sender.durable.promises.get(key), sender.durable.past.get(key))
     )
 
 
-def never_sent(node: Server, message: Message) -> Violation:
+def explain_never_sent(node: Server, message: Message) -> Violation:
     """Return the violation for a message that is received although it was not sent."""
     return Violation(MESSAGE_ORIGIN, node.id, f"it receives a {message.type} that node {message.from_} has not sent")
 
 
-def _acknowledged(message: Message) -> int:
+def _get_acknowledged_index(message: Message) -> int:
     return message.index if message.type == "MsgAppResp" and not message.reject else 0
 
 
 def receive(cluster: PaperCluster, node: Server, sender: Server, message: Message) -> None:
-    """Check and record the arrival of a message. It must have been sent, and its type must be in `JUDGED`."""
+    """Check and record the arrival of a message. It must have been sent, and its type must be in `CHECKED_TYPES`."""
     cluster.checked.add(MESSAGE_ORIGIN.id)
     if message.to != node.id:
         raise Violation(MESSAGE_ORIGIN, node.id, f"it receives a message for node {message.to}")
     if message.type == "MsgVote":
         request_evidence = Evidence(cluster.line, f"node {node.id} receives the request of node {sender.id}")
-        is_up_to_date = any(safety.is_up_to_date(message.log_term, message.index, log) for log in node.logs())
+        is_up_to_date = any(safety.is_up_to_date(message.log_term, message.index, log) for log in node.list_possible_logs())
         earlier = node.requests.get((sender.id, message.term))
         # A repeated request does not replace one that was up to date when it arrived.
         if earlier is None or not earlier[3]:
             node.requests[sender.id, message.term] = message.log_term, message.index, request_evidence, is_up_to_date
     if message.type not in RESPONSES:
         return
-    _bind(cluster, sender, message)
+    _enforce_promise(cluster, sender, message)
     if message.reject:
         return
     if message.type == "MsgVoteResp":
@@ -159,11 +163,11 @@ def receive(cluster: PaperCluster, node: Server, sender: Server, message: Messag
         node.matched[sender.id] = message.index, cluster.line
 
 
-def _bind(cluster: PaperCluster, sender: Server, response: Message) -> None:
+def _enforce_promise(cluster: PaperCluster, sender: Server, response: Message) -> None:
     """Hold the sender to what a delivered response promises: that must have been stored, and survived any restart."""
     durable = sender.durable
     term = response.term
-    index = _acknowledged(response)
+    index = _get_acknowledged_index(response)
     key = response.type, response.to, term, response.reject
     promise = durable.promises.get(key)
     past = durable.past.get(key)
@@ -172,18 +176,18 @@ def _bind(cluster: PaperCluster, sender: Server, response: Message) -> None:
     if promise is not None and index <= promise.index:
         if term > durable.term or promise.vote:
             arrives = Evidence(cluster.line, f"node {response.to} receives this response")
-            durable.keep_vote(term, promise.vote, _sent(sender, response, promise.line, promise.index), arrives)
-        durable.keep_log(promise.log.at(min(index, promise.log.last)), cluster.line)
+            durable.keep_vote(term, promise.vote, _cite_response(sender, response, promise.line, promise.index), arrives)
+        durable.keep_log(promise.log.take_prefix(min(index, promise.log.last)), cluster.line)
     elif past is not None:
         evidence = (
-            _sent(sender, response, past.line, past.index),
+            _cite_response(sender, response, past.line, past.index),
             Evidence(past.restart, f"node {sender.id} restarts without that"),
         )
         reason = "it has responded before its write, and lost the write in a restart"
         raise Violation(DURABLE_STATE, sender.id, reason, evidence=evidence)
 
 
-def _sent(sender: Server, response: Message, line: int, index: int) -> Evidence:
+def _cite_response(sender: Server, response: Message, line: int, index: int) -> Evidence:
     if response.reject:
         what = f"rejects a request of node {response.to}"
     elif response.type == "MsgVoteResp":

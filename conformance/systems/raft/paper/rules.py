@@ -7,10 +7,10 @@ which properties the trace has exercised.
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server
+from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     CONFIG_CHANGE,
     ELECTION_SAFETY,
@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violati
 def enter_term(cluster: PaperCluster, node: Server, term: int) -> None:
     """Move the node to a term, which may be higher by any amount. A new term ends its campaign or leadership."""
     if term != node.term:
-        safety.require_term_not_older(node, term, node.last_term())
+        safety.require_term_not_older(node, term, node.cite_last_term())
         node.become("StateFollower", term)
         node.term_line = cluster.line
         cluster.checked.add(MONOTONE_TERM.id)
@@ -44,20 +44,20 @@ def vote(cluster: PaperCluster, node: Server, candidate: str) -> None:
         cluster.checked.update((ONE_VOTE_PER_TERM.id, NO_PANIC.id))
 
 
-def has_led(cluster: PaperCluster, node: Server, term: int) -> bool:
+def was_elected(cluster: PaperCluster, node: Server, term: int) -> bool:
     """Return whether the node was elected in a term. It may resume as that term's leader after a restart, as in openraft."""
     reign = cluster.reigns.get(term)
     return reign is not None and reign.leader == node.id
 
 
-def lead(cluster: PaperCluster, node: Server) -> None:
+def make_leader(cluster: PaperCluster, node: Server) -> None:
     """Make the node leader of its term. The caller has checked its votes."""
-    if has_led(cluster, node, node.term):
+    if was_elected(cluster, node, node.term):
         node.role = "StateLeader"
         cluster.reigns[node.term].log = node.log
     else:
         matched = node.matched
-        safety.begin_reign(cluster, node)
+        safety.start_leadership(cluster, node)
         node.matched = matched
     cluster.checked.update((ELECTION_SAFETY.id, NO_PANIC.id))
 
@@ -66,7 +66,7 @@ def require_commit_not_lower(node: Server, index: int) -> None:
     """A commit index goes down only by a restart."""
     if index < node.commit:
         reason = f"it lowers its commit index from {node.commit} to {index}"
-        raise Violation(MONOTONE_COMMIT, node.id, reason, evidence=(node.last_commit(),))
+        raise Violation(MONOTONE_COMMIT, node.id, reason, evidence=(node.cite_last_commit(),))
 
 
 def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
@@ -79,13 +79,13 @@ def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
         cluster.checked.add(STATE_MACHINE_SAFETY.id)
     node.commit = index
     node.commit_line = cluster.line
-    node.former = NOBODY
+    node.former = UNKNOWN_MEMBERSHIP
 
 
-def second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> Violation:
+def explain_second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> Violation:
     """Return the violation for a membership change appended before the one at `pending` is committed (Raft thesis, 4.1)."""
     reason = f"it appends a membership change while that of entry {pending} is not committed"
-    return Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.last_committed()))
+    return Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.cite_last_commit()))
 
 
 def require_next(node: Server, index: int) -> None:
@@ -97,20 +97,20 @@ def require_next(node: Server, index: int) -> None:
     before = max((point for point in resume_points if point < index), default=None)
     if before is None:
         reason = f"it applies entry {index} to a state machine that has it already"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(),))
-    if command := _last_command(node.log, before, index - 1):
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
+    if command := _find_last_command(node.log, before, index - 1):
         reason = f"it applies entry {index}, but has not applied entry {command}"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(),))
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
     node.snapshots = [snapshot for snapshot in node.snapshots if snapshot > index]
 
 
-def _last_command(log: Log, after: int, through: int) -> int:
+def _find_last_command(log: Log, after: int, through: int) -> int:
     """Return the index of the last entry in a range that is known to be meant for the state machine, or 0."""
     for index in range(through, after, -1):
-        log = log.at(index)
+        log = log.take_prefix(index)
         if log.segment.term is None:  # from before the trace
             break
-        if log.segment.payload(index) not in (None, "") and index not in log.segment.changes:
+        if log.segment.get_payload(index) not in (None, "") and index not in log.segment.changes:
             return index
     return 0
 
@@ -119,12 +119,13 @@ def require_agreement(cluster: PaperCluster, node: Server, change: Log) -> None:
     """Every node has the same membership once it has applied the change that ends this log."""
     if cluster.is_bootstrap(change):  # all first members are in force from the beginning
         return
-    own = node.membership()
+    own = node.get_membership()
     known = cluster.memberships.setdefault(change, own)
-    here = Evidence(cluster.line, f"node {node.id} has applied entry {change.last} and has the voters {shown(*own)}")
+    here = Evidence(cluster.line, f"node {node.id} has applied entry {change.last} and has the voters {format_voters(*own)}")
     first = cluster.first_applied.setdefault(change, here)
     if first is not here:
         cluster.checked.add(CONFIG_CHANGE.id)
     if known != own:
-        reason = f"it has the voters {shown(*own)} after the change in entry {change.last}, but another node has {shown(*known)}"
+        others = format_voters(*known)
+        reason = f"it has the voters {format_voters(*own)} after the change in entry {change.last}, but another node has {others}"
         raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(first,))

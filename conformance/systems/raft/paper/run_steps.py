@@ -12,12 +12,12 @@ from __future__ import annotations
 from collections.abc import Callable, Container
 
 from kubeproof.conformance.systems.raft.paper import rules
-from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server, is_quorum
+from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server, is_quorum
 from kubeproof.conformance.systems.raft.trace import replication, safety
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.membership import changed
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.membership import apply_to_voters
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     COMMIT_QUORUM,
     CONFIG_CHANGE,
@@ -55,20 +55,20 @@ class RunServer(Server):
         # The logs that leaders have sent, each paired with its term. The node may accept them later than its next event.
         self.offers: list[tuple[int, Log]] = []
 
-    def open_offers(self) -> list[Log]:
+    def list_open_offers(self) -> list[Log]:
         """Drop the obsolete offers, and return the logs that the node may still accept, the latest first."""
         self.offers = [
             (term, log)
             for term, log in self.offers
-            if term >= self.term and not all(possible.has_prefix(log) for possible in self.logs())
+            if term >= self.term and not all(possible.has_prefix(log) for possible in self.list_possible_logs())
         ]
         return [log for _, log in reversed(self.offers)]
 
-    def settle(self, fits: Callable[[Log], bool]) -> bool:
+    def narrow_logs(self, fits: Callable[[Log], bool]) -> bool:
         """Rule out the logs that do not fit an event. If none fits, the node may have accepted an offer by now."""
-        if super().settle(fits):
+        if super().narrow_logs(fits):
             return True
-        if taken := [offered for offered in self.open_offers() if fits(offered)]:
+        if taken := [offered for offered in self.list_open_offers() if fits(offered)]:
             self.log, *self.other_logs = taken
         return bool(taken)
 
@@ -99,7 +99,7 @@ class RunCluster(PaperCluster):
 # ---- memberships
 
 
-def switch(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> None:
+def switch_membership(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> None:
     """Check and set a node's new membership. Libraries switch on appending a change (Raft thesis, 4.1) or on applying it."""
     voters = tuple(sorted(args.voters))
     is_first = not node.voters or node.starting or cluster.is_bootstrap(node.log)
@@ -109,9 +109,9 @@ def switch(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> N
         added = set(voters) - {*node.voters, *cluster.first_members}
         removed = set(node.voters) - set(voters)
         if unexplained := sorted((added | removed) - cluster.changed_members):
-            reason = f"it takes the voters {shown(voters)}, but no change adds or removes node {unexplained[0]}"
+            reason = f"it takes the voters {format_voters(voters)}, but no change adds or removes node {unexplained[0]}"
             raise Violation(CONFIG_CHANGE, node.id, reason)
-    node.former = node.membership()
+    node.former = node.get_membership()
     node.voters = voters
     node.outgoing = tuple(sorted(args.voters_outgoing or ()))
     node.has_unshown_outgoing = args.voters_outgoing is None
@@ -119,36 +119,36 @@ def switch(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> N
 
 def _has_quorum(node: RunServer, nodes: Container[str]) -> bool:
     """Return whether the nodes are a quorum of the reported membership, or of that after the last change in the log."""
-    if is_quorum(nodes, node.membership()):
+    if is_quorum(nodes, node.get_membership()):
         return True
-    latest = node.membership()
-    for _, change in node.log.changes_after(node.commit):
-        latest = Membership(changed(latest.voters, change), latest.voters if len(change) > 1 else ())
+    latest = node.get_membership()
+    for _, change in node.log.list_changes_after(node.commit):
+        latest = Membership(apply_to_voters(latest.voters, change), latest.voters if len(change) > 1 else ())
     return is_quorum(nodes, latest)
 
 
 # ---- leaders
 
 
-def win(cluster: RunCluster, node: RunServer) -> None:
+def win_election(cluster: RunCluster, node: RunServer) -> None:
     """Check that a new leader has a quorum of votes. Its own vote needs no message."""
     safety.require_no_other_leader(cluster, node, node.term)
-    if not rules.has_led(cluster, node, node.term):
+    if not rules.was_elected(cluster, node, node.term):
         cluster.checked.add(ELECTION_QUORUM.id)
         rules.vote(cluster, node, node.id)
         voters = {node.id, *node.votes}
         if not _has_quorum(node, voters):
             votes = [Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()]
-            raise safety.too_few_votes(node, node.membership(), tuple(sorted(voters)), votes)
+            raise safety.explain_too_few_votes(node, node.get_membership(), tuple(sorted(voters)), votes)
         # If its own vote was decisive, that must survive a restart.
         if len(voters) > 1 and not _has_quorum(node, voters - {node.id}):
             own = Evidence(node.vote_line, f"node {node.id} votes for itself in term {node.term}")
             node.durable.keep_vote(node.term, node.id, own, Evidence(cluster.line, f"node {node.id} is elected with that vote"))
     node.other_logs = []
-    rules.lead(cluster, node)
+    rules.make_leader(cluster, node)
 
 
-def with_announced(node: RunServer) -> Log:
+def extend_by_announced(node: RunServer) -> Log:
     """Return the log that a leader may have if it stops while appending what it has announced."""
     log = node.log
     for _ in (*node.announced, *node.announced_changes):
@@ -166,31 +166,31 @@ def append_announced(cluster: RunCluster, node: RunServer, last: int | None) -> 
 
 def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> None:
     """Check that a leader sends only entries of its log, and only a commit index or snapshot that is committed."""
-    last = replication.last_index(message)
+    last = replication.compute_last_index(message)
     if message.type == "MsgApp":
         if last > node.log.last and node.role == "StateLeader" and message.term == node.term:
             append_announced(cluster, node, last)
-        log = _source(cluster, node, message)
+        log = _find_source_log(cluster, node, message)
         if log is None:
             raise Violation(LOG_MATCHING, node.id, f"it sends entries behind index {message.index} that are not those of its log")
-        log.at(message.index).segment.learn_term(message.index, message.log_term)
+        log.take_prefix(message.index).segment.learn_term(message.index, message.log_term)
         replication.require_own_entries(node, log, message)
     claimed_commit = message.commit if message.snapshot is None else message.snapshot.index
     if message.term == node.term:
-        know_commit(cluster, node, claimed_commit)
+        observe_commit(cluster, node, claimed_commit)
     elif claimed_commit > cluster.committed.last:
         reason = f"it tells node {message.to} that entry {claimed_commit} is committed, which it is not"
-        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.last_committed(),))
+        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
 
 
-def _source(cluster: RunCluster, sender: RunServer, append: Message) -> Log | None:
+def _find_source_log(cluster: RunCluster, sender: RunServer, append: Message) -> Log | None:
     """Return the sender's log up to the end of an append. A deposed leader's threads may read from its newer log."""
-    last = replication.last_index(append)
-    for log in (cluster.leader_log(append.term), *sender.logs(), *sender.taken):
-        if last > log.last or log.at(append.index).last_term() not in (None, append.log_term):
+    last = replication.compute_last_index(append)
+    for log in (cluster.get_leader_log(append.term), *sender.list_possible_logs(), *sender.taken):
+        if last > log.last or log.take_prefix(append.index).get_last_term() not in (None, append.log_term):
             continue
-        if not append.entries or log.at(last).last_term() in (None, append.entries[-1].term):
-            return log.at(last)
+        if not append.entries or log.take_prefix(last).get_last_term() in (None, append.entries[-1].term):
+            return log.take_prefix(last)
     return None
 
 
@@ -199,18 +199,20 @@ def _source(cluster: RunCluster, sender: RunServer, append: Message) -> Log | No
 
 def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Message) -> None:
     """Add the log that a leader's append or snapshot would produce to the receiver's possible logs."""
-    logs = list(dict.fromkeys((*node.open_offers(), *node.logs())))
+    logs = list(dict.fromkeys((*node.list_open_offers(), *node.list_possible_logs())))
     if message.snapshot is not None:
         index = message.snapshot.index
         if index > cluster.committed.last:
             reason = f"it sends a snapshot of entry {index}, which is not committed"
-            raise Violation(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.last_committed(),))
+            raise Violation(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.cite_last_commit(),))
         node.snapshots.append(index)
         node.heard_commit = max(node.heard_commit, index)
-        sent = cluster.committed.at(index)
+        sent = cluster.committed.take_prefix(index)
         matching = logs
-    elif message.type == "MsgApp" and (source := _source(cluster, sender, message) or _lost_source(cluster, message)):
-        previous = source.at(message.index)
+    elif message.type == "MsgApp" and (
+        source := _find_source_log(cluster, sender, message) or _rebuild_lost_source_log(cluster, message)
+    ):
+        previous = source.take_prefix(message.index)
         sent = source
         matching = [log for log in logs if log.has_prefix(previous)]
     else:
@@ -219,7 +221,7 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
     if not changed_logs:
         return
     if not all(map(sent.has_prefix, changed_logs)):
-        if not sent.has_prefix(node.log.at(node.commit)):
+        if not sent.has_prefix(node.log.take_prefix(node.commit)):
             return  # no node gives up what it knows to be committed
         node.durable.replace(sent)
     node.note_taken(sent)
@@ -229,20 +231,20 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
         node.other_logs = [log for log in logs if log != sent]
 
 
-def _lost_source(cluster: RunCluster, append: Message) -> Log | None:
+def _rebuild_lost_source_log(cluster: RunCluster, append: Message) -> Log | None:
     """Return the log up to the end of an append whose entries the sender has since lost in a restart."""
-    log = cluster.leader_log(append.term)
+    log = cluster.get_leader_log(append.term)
     if append.index > log.last or append.entry_count is not None:
         return None
-    log = log.at(append.index)
+    log = log.take_prefix(append.index)
     for entry in append.entries:
         log = log.append(entry.term, entry.payload)
     return log
 
 
-def show_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
+def observe_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
     """Check the last index that an event reports. It must result from received entries, or from a bootstrap."""
-    if node.settle(lambda log: log.last == last):
+    if node.narrow_logs(lambda log: log.last == last):
         return
     # Only an empty node that has heard from no other may bootstrap, and all do so with the same number of entries.
     if node.log.last or node.term > 1 or node.heard_term or cluster.bootstrap_length not in (0, last):
@@ -252,55 +254,55 @@ def show_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
         raise CannotBeJudged(f"state.last_index: expected a bootstrap of at most {_LONGEST_BOOTSTRAP} entries, got {last}")
     cluster.assumptions += 1
     cluster.bootstrap_length = last
-    node.log = cluster.origin(last)
+    node.log = cluster.build_initial_log(last)
     node.note_taken(node.log)
 
 
 # ---- commitment
 
 
-def know_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
+def observe_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     """Check a commit index that an event reveals: the node has learnt it from a leader, or counted a quorum as leader."""
     if index <= node.commit:
         return
     cluster.checked.add(MONOTONE_COMMIT.id)
-    if index <= node.log.last and cluster.is_bootstrap(node.log.at(index)):
+    if index <= node.log.last and cluster.is_bootstrap(node.log.take_prefix(index)):
         rules.commit(cluster, node, index, 0)
     elif index <= min(node.heard_commit, cluster.committed.last):
-        _learn(cluster, node, index)
+        _learn_commit(cluster, node, index)
     elif node.role == "StateLeader":
-        _count(cluster, node, index)
+        _commit_by_quorum(cluster, node, index)
     else:
         reason = f"it takes entry {index} for committed, although no leader has told it so"
-        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(node.last_commit(),))
+        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(node.cite_last_commit(),))
 
 
 def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     """Check the commit index, or the index of the snapshot, with which a node starts."""
-    if index > max(log.last for log in node.logs()):
+    if index > max(log.last for log in node.list_possible_logs()):
         raise Violation(DURABLE_STATE, node.id, f"it starts with commit index {index}, which is beyond its log")
-    if index > cluster.committed.last and not cluster.is_bootstrap(node.log.at(min(index, node.log.last))):
+    if index > cluster.committed.last and not cluster.is_bootstrap(node.log.take_prefix(min(index, node.log.last))):
         reason = f"it starts with commit index {index}, which no leader has reached"
-        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.last_committed(),))
+        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
     if index > node.commit:
-        _learn(cluster, node, index)
+        _learn_commit(cluster, node, index)
 
 
-def _learn(cluster: RunCluster, node: RunServer, index: int) -> None:
-    committed = cluster.committed.at(min(index, cluster.committed.last))
-    if not node.settle(lambda log: index <= log.last and log.has_prefix(committed)) and index > node.log.last:
+def _learn_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
+    committed = cluster.committed.take_prefix(min(index, cluster.committed.last))
+    if not node.narrow_logs(lambda log: index <= log.last and log.has_prefix(committed)) and index > node.log.last:
         raise Violation(COMMIT_QUORUM, node.id, f"it commits entry {index}, which it does not have")
     rules.commit(cluster, node, index, node.term)
 
 
-def _count(cluster: RunCluster, node: RunServer, index: int) -> None:
+def _commit_by_quorum(cluster: RunCluster, node: RunServer, index: int) -> None:
     """Check that a quorum has acknowledged a leader's commit. Its own copy needs no message, but must be stored if decisive."""
     cluster.checked.add(COMMIT_QUORUM.id)
     others = {peer for peer, (matched, _) in node.matched.items() if matched >= index} - {node.id}
     holders = others | {node.id}
-    safety.require_entry_of_own_term(node, index, safety.acknowledgements(node))
+    safety.require_entry_of_own_term(node, index, safety.cite_acknowledgements(node))
     if not _has_quorum(node, holders) and not is_quorum(holders, node.former):
-        raise safety.too_few_holders(node, node.membership(), index, holders, safety.acknowledgements(node))
-    if others and not _has_quorum(node, others) and node.former == NOBODY:
-        node.durable.keep_log(node.log.at(index), cluster.line)
+        raise safety.explain_too_few_holders(node, node.get_membership(), index, holders, safety.cite_acknowledgements(node))
+    if others and not _has_quorum(node, others) and node.former == UNKNOWN_MEMBERSHIP:
+        node.durable.keep_log(node.log.take_prefix(index), cluster.line)
     rules.commit(cluster, node, index, node.term)

@@ -16,13 +16,13 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.systems.raft.paper import messages, rules, run_steps
 from kubeproof.conformance.systems.raft.paper.run_steps import RunCluster, RunServer
-from kubeproof.conformance.systems.raft.paper.sentences import event_sentence
+from kubeproof.conformance.systems.raft.paper.sentences import describe_raft_event
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace import replication, safety
-from kubeproof.conformance.systems.raft.trace.checker import not_started
+from kubeproof.conformance.systems.raft.trace.checker import explain_not_started
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.membership import require_ids
-from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     CONFIG_CHANGE,
     DURABLE_STATE,
@@ -35,8 +35,8 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     Property,
 )
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
-from kubeproof.conformance.systems.raft.trace.shown_state import told
-from kubeproof.conformance.systems.raft.trace.starts import begun_before
+from kubeproof.conformance.systems.raft.trace.shown_state import get_required_field
+from kubeproof.conformance.systems.raft.trace.starts import explain_unknown_entries
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
 
@@ -69,7 +69,7 @@ class RunChecker:
             if (handler := _HANDLERS.get(type(event))) is not None:
                 node = cluster.nodes.get(event.actor)
                 if node is None or not node.up:
-                    raise not_started(event.actor)
+                    raise explain_not_started(event.actor)
                 handler(cluster, node, event)
             elif isinstance(event, events.Start):
                 _start(cluster, event)
@@ -77,7 +77,7 @@ class RunChecker:
             is_starting = event.actor in cluster.nodes and cluster.nodes[event.actor].starting
             violation.line = line
             violation.event = self.events
-            violation.happened = event_sentence(event, is_starting=is_starting)
+            violation.happened = describe_raft_event(event, is_starting=is_starting)
             raise
 
 
@@ -87,15 +87,15 @@ class RunChecker:
 def _start(cluster: RunCluster, event: events.Start) -> None:
     if not event.actor:
         raise CannotBeJudged("actor: expected the id of a node, got none")
-    snapshot_index = told(event.state, "commit", "start")
-    last = told(event.state, "last_index", "start")
+    snapshot_index = get_required_field(event.state, "commit", "start")
+    last = get_required_field(event.state, "last_index", "start")
     node = cluster.nodes.get(event.actor)
     if node is None:
-        node = cluster.nodes[event.actor] = RunServer(event.actor, _first_log(cluster, event.actor, snapshot_index, last))
+        node = cluster.nodes[event.actor] = RunServer(event.actor, _infer_first_log(cluster, event.actor, snapshot_index, last))
         logs = [node.log]
     else:
         cluster.checked.add(DURABLE_STATE.id)
-        logs = _surviving(node, last)
+        logs = _list_surviving_logs(node, last)
     node.begin(logs[0], 0)
     node.other_logs = logs[1:]
     node.starting = True
@@ -105,39 +105,41 @@ def _start(cluster: RunCluster, event: events.Start) -> None:
     run_steps.recover_commit(cluster, node, min(snapshot_index, last))
 
 
-def _first_log(cluster: RunCluster, actor: str, snapshot_index: int, last: int) -> Log:
+def _infer_first_log(cluster: RunCluster, actor: str, snapshot_index: int, last: int) -> Log:
     """Return a node's first log: a snapshot, or the entries with which a library bootstraps all initial members."""
-    snapshot = cluster.stored_before(actor, min(snapshot_index, last))
+    snapshot = cluster.resolve_initial_snapshot(actor, min(snapshot_index, last))
     if last <= snapshot_index:
         return snapshot
     if snapshot_index or cluster.bootstrap_length not in (0, last):
-        raise begun_before(actor, snapshot_index, last)
+        raise explain_unknown_entries(actor, snapshot_index, last)
     cluster.assumptions += 1
     cluster.bootstrap_length = last
-    return cluster.origin(last)
+    return cluster.build_initial_log(last)
 
 
-def _surviving(node: RunServer, last: int) -> list[Log]:
+def _list_surviving_logs(node: RunServer, last: int) -> list[Log]:
     """Return the logs of this length that a crash may have left."""
     if node.announced or node.announced_changes:
-        node.taken.append(run_steps.with_announced(node))
-    prefixes = dict.fromkeys(log.at(last) for log in (*node.logs(), *reversed(node.taken)) if last <= log.last)
+        node.taken.append(run_steps.extend_by_announced(node))
+    prefixes = dict.fromkeys(
+        log.take_prefix(last) for log in (*node.list_possible_logs(), *reversed(node.taken)) if last <= log.last
+    )
     if not prefixes:
         raise Violation(LOG_MATCHING, node.id, "it restarts with entries that it has never received")
     logs = [log for log in prefixes if log.has_prefix(node.durable.log)]
     if not logs:
-        raise node.durable.lost_entries(min(last, node.durable.log.last - 1))
+        raise node.durable.explain_lost_entries(min(last, node.durable.log.last - 1))
     return logs
 
 
 def _load(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
     """Check the term, vote and commit index that a node loads from its storage, which completes its start."""
-    term = told(state, "term", "become_follower")
-    commit = told(state, "commit", "become_follower")
+    term = get_required_field(state, "term", "become_follower")
+    commit = get_required_field(state, "commit", "become_follower")
     assert state is not None
     durable = node.durable
     if term > 1 and not node.has_loaded and node.log.last > node.commit:
-        raise begun_before(node.id, node.commit, node.log.last)
+        raise explain_unknown_entries(node.id, node.commit, node.log.last)
     if state.vote is None:
         cluster.assumptions += 1
         promised = (promise.vote for key, promise in durable.promises.items() if key[2] == term and promise.vote)
@@ -149,10 +151,10 @@ def _load(cluster: RunCluster, node: RunServer, state: events.State | None) -> N
     node.vote = vote
     node.term_line = node.vote_line = cluster.line
     run_steps.recover_commit(cluster, node, commit)
-    durable.restart(term, vote, node.logs(), cluster.line)
+    durable.restart(term, vote, node.list_possible_logs(), cluster.line)
     node.starting = False
     node.has_loaded = True
-    node.taken = node.logs()
+    node.taken = node.list_possible_logs()
 
 
 # ---- the state that an event reports
@@ -170,17 +172,17 @@ def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *
     if state.term is not None and state.term != node.term and not node.starting:
         _adopt_term(cluster, node, state.term)
     if last is not None and (last != node.log.last or node.other_logs):
-        run_steps.show_last_index(cluster, node, last)
+        run_steps.observe_last_index(cluster, node, last)
     if state.commit is not None and not node.starting:
         rules.require_commit_not_lower(node, state.commit)
-        run_steps.know_commit(cluster, node, state.commit)
+        run_steps.observe_commit(cluster, node, state.commit)
     if state.vote:
         rules.vote(cluster, node, state.vote)
     elif state.vote is not None and not node.starting:
         safety.require_no_other_vote(node, "")
     if state.voters is not None and set(state.voters) != set(node.voters):
         reason = "its configuration is not what the changes that it applied give"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", shown(node.voters), shown(state.voters))
+        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", format_voters(node.voters), format_voters(state.voters))
     if state.voters_outgoing is not None:
         node.outgoing = tuple(sorted(state.voters_outgoing))
     if state.role == "StateLeader":
@@ -190,7 +192,9 @@ def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *
 def _adopt_term(cluster: RunCluster, node: RunServer, term: int) -> None:
     """Without an event of its own, a term rises only to that of a received message."""
     if term > max(node.term, node.heard_term):
-        raise Violation(MONOTONE_TERM, node.id, f"it is in term {term}, of which it has not heard", evidence=(node.last_term(),))
+        raise Violation(
+            MONOTONE_TERM, node.id, f"it is in term {term}, of which it has not heard", evidence=(node.cite_last_term(),)
+        )
     rules.enter_term(cluster, node, term)
 
 
@@ -202,7 +206,7 @@ def _become_follower(cluster: RunCluster, node: RunServer, event: events.BecomeF
         _load(cluster, node, event.state)
     else:
         _leave_role(cluster, node, event.state)
-        rules.enter_term(cluster, node, told(event.state, "term", "become_follower"))
+        rules.enter_term(cluster, node, get_required_field(event.state, "term", "become_follower"))
     _observe(cluster, node, event.state)
 
 
@@ -236,8 +240,8 @@ def _become_leader(cluster: RunCluster, node: RunServer, event: events.BecomeLea
     if state is not None and state.term is not None and state.term != node.term:
         rules.enter_term(cluster, node, state.term)  # the only voter needs no campaign
     if state is not None and state.last_index is not None:
-        node.settle(lambda log: log.last == state.last_index)
-    run_steps.win(cluster, node)
+        node.narrow_logs(lambda log: log.last == state.last_index)
+    run_steps.win_election(cluster, node)
     _observe(cluster, node, state)
 
 
@@ -256,8 +260,8 @@ def _change_conf(cluster: RunCluster, node: RunServer, event: events.ChangeConf)
     safety.require_leader(cluster, node, "announces a membership change", None)
     if cluster.changes_one_at_a_time:
         cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
-        if (pending := node.log.last_change()) > cluster.committed.last:
-            raise rules.second_change(cluster, node, pending)
+        if (pending := node.log.find_last_change()) > cluster.committed.last:
+            raise rules.explain_second_change(cluster, node, pending)
     cluster.changed_members.update(change.node for change in event.args.changes)
     node.announced_changes.append(tuple((change.type, change.node) for change in event.args.changes))
 
@@ -268,15 +272,15 @@ def _apply_conf_change(cluster: RunCluster, node: RunServer, event: events.Apply
     if state is not None and state.voters == ():  # a snapshot has replaced the membership
         node.voters = ()
     _observe(cluster, node, state)
-    run_steps.switch(cluster, node, event.args)
+    run_steps.switch_membership(cluster, node, event.args)
 
 
 def _commit(cluster: RunCluster, node: RunServer, event: events.Commit) -> None:
-    told(event.state, "commit", "commit")
+    get_required_field(event.state, "commit", "commit")
     _observe(cluster, node, event.state)
 
 
-def _ready(cluster: RunCluster, node: RunServer, event: events.Ready) -> None:
+def _handle_ready(cluster: RunCluster, node: RunServer, event: events.Ready) -> None:
     _observe(cluster, node, event.state)
 
 
@@ -289,7 +293,7 @@ def _send(cluster: RunCluster, node: RunServer, event: events.Send) -> None:
     if state is not None and message.type == "MsgVoteResp" and state.vote == "":  # it may show the state before the vote
         state = replace(state, vote=None)
     _observe(cluster, node, state)
-    if message.type not in messages.JUDGED:
+    if message.type not in messages.CHECKED_TYPES:
         return
     if message.type in messages.FROM_LEADER:
         messages.require_leader(cluster, node, message)
@@ -309,7 +313,7 @@ def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> Non
     node.heard_commit = max(node.heard_commit, message.commit)
     if message.type == "MsgReadIndexResp":
         node.heard_commit = max(node.heard_commit, message.index)
-    if message.type not in messages.JUDGED:
+    if message.type not in messages.CHECKED_TYPES:
         return
     sender = cluster.nodes.get(message.from_)
     if sender is None:
@@ -319,7 +323,7 @@ def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> Non
         )
     # A snapshot may be recreated when it is transmitted, so its contents need not match those of the send event.
     if cluster.sent.get(fingerprint(message)) is None and not (message.type == "MsgSnap" and messages.was_sent(sender, message)):
-        raise messages.never_sent(node, message)
+        raise messages.explain_never_sent(node, message)
     messages.receive(cluster, node, sender, message)
     if message.type in messages.FROM_LEADER and message.term >= node.term:
         run_steps.offer(cluster, node, sender, message)
@@ -335,37 +339,39 @@ def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
     if node.role == "StateLeader" and index > node.log.last:
         run_steps.append_announced(cluster, node, None)
     try:
-        run_steps.know_commit(cluster, node, index)
+        run_steps.observe_commit(cluster, node, index)
     except Violation as violation:
         if violation.property == STATE_MACHINE_SAFETY.id:
             raise
-        raise safety.applied_too_early(node, index, node.last_commit()) from violation
+        raise safety.explain_early_apply(node, index, node.cite_last_commit()) from violation
     rules.require_next(node, index)
     own = safety.require_own_entry(node, index, event.args.term, event.args.payload)
     own.segment.learn_term(index, event.args.term)
     node.applied = index
     node.applied_line = cluster.line
     safety.note_applied(cluster, node, index)
-    change = own.last_change()
-    is_in_force = change and all(log.last_change() == change for log in node.logs())  # a later one may be in force already
+    change = own.find_last_change()
+    is_in_force = change and all(
+        log.find_last_change() == change for log in node.list_possible_logs()
+    )  # a later one may be in force already
     if is_in_force and own.has_for_certain(change) and not node.has_unshown_outgoing:
-        rules.require_agreement(cluster, node, own.at(change))
+        rules.require_agreement(cluster, node, own.take_prefix(change))
 
 
-def _read_request(cluster: RunCluster, node: RunServer, event: events.ReadRequest) -> None:
-    safety.ask_read(cluster, node, event.args.id)
+def _handle_read_request(cluster: RunCluster, node: RunServer, event: events.ReadRequest) -> None:
+    safety.request_read(cluster, node, event.args.id)
 
 
-def _read_served(cluster: RunCluster, node: RunServer, event: events.ReadServed) -> None:
+def _handle_read_served(cluster: RunCluster, node: RunServer, event: events.ReadServed) -> None:
     read = event.args.id
     index = event.args.index
     request = safety.take_read(cluster, read)
     cluster.checked.add(READS_ARE_LINEARIZABLE.id)
     if index > cluster.committed.last:
         reason = f"the read {read} is served as of index {index}, which is not committed"
-        raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, evidence=(cluster.last_committed(),))
+        raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, evidence=(cluster.cite_last_commit(),))
     if index < request.least:
-        raise safety.stale_read(node, read, request, index)
+        raise safety.explain_stale_read(node, read, request, index)
 
 
 def _crash(_cluster: RunCluster, node: RunServer, _event: events.Crash) -> None:
@@ -373,13 +379,13 @@ def _crash(_cluster: RunCluster, node: RunServer, _event: events.Crash) -> None:
 
 
 def _panic(_cluster: RunCluster, node: RunServer, event: events.Panic) -> None:
-    raise safety.panic(node, event.args.reason)
+    raise safety.explain_panic(node, event.args.reason)
 
 
 _HANDLERS: Mapping[type, Callable[[RunCluster, RunServer, Any], None]] = {
     events.Send: _send,
     events.Receive: _receive,
-    events.Ready: _ready,
+    events.Ready: _handle_ready,
     events.Commit: _commit,
     events.Replicate: _replicate,
     events.ChangeConf: _change_conf,
@@ -390,7 +396,7 @@ _HANDLERS: Mapping[type, Callable[[RunCluster, RunServer, Any], None]] = {
     events.BecomeLeader: _become_leader,
     events.Crash: _crash,
     events.Apply: _apply,
-    events.ReadRequest: _read_request,
-    events.ReadServed: _read_served,
+    events.ReadRequest: _handle_read_request,
+    events.ReadServed: _handle_read_served,
     events.Panic: _panic,
 }

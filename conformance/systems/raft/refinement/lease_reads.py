@@ -17,7 +17,7 @@ from typing import Any
 from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, Values, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Alike
+from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.systems.raft.clocks import ELECTION_TICKS, IDS, TICKS, Clocks, Position, Turn
 from kubeproof.impl.raft import MessageType
 from kubeproof.models import lease_reads as spec
@@ -40,7 +40,7 @@ Proposal = tuple[str, dict[str, Any]]
 """An action of the specification that a step should correspond to: its name and its arguments."""
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, Clocks) else ["other systems than raft-clocks"]
 
@@ -48,38 +48,38 @@ def leaves_out(model: Model) -> list[str]:
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate the explored ticks into the specification's terms."""
     assert isinstance(model.system, Clocks)
-    first = First(_known(model.system, Position()), frozenset())
-    return Reading(WORLD, [first], [*taken], partial(_abstract, model.system, Alike()))
+    first = First(_map_state(model.system, Position()), frozenset())
+    return Reading(WORLD, [first], [*taken], partial(_map_step, model.system, ContentInterner()))
 
 
-def _abstract(clocks: Clocks, alike: Alike[Known], taken: Transition) -> Abstract:
+def _map_step(clocks: Clocks, alike: ContentInterner[Known], taken: Transition) -> Abstract:
     _, before, _, (after, *_) = taken
     assert isinstance(before, Position)
     assert isinstance(after, Position)
-    turns = clocks.turns(after)[-1]
+    turns = clocks.get_turns(after)[-1]
     restarted = after.fault.restarts if after.fault.tick == before.ticks else None
     restarts: list[Proposal] = [("restart", {"n": restarted})] if restarted else []
-    proposals = [*restarts, ("time_passes", {"p": TICK}), *_proposals(turns)]
+    proposals = [*restarts, ("time_passes", {"p": TICK}), *_derive_actions(turns)]
     calls = tuple([Call(name, tuple(arguments.items())) for name, arguments in proposals])
     heartbeats = [arguments["m"] for name, arguments in proposals if name == "send_heartbeat"]
     contents: Values = {
         spec.heartbeat_from: {(heartbeat,): heartbeat[0] for heartbeat in heartbeats},
         spec.heartbeat_term: {(heartbeat,): heartbeat[1] for heartbeat in heartbeats},
     }
-    known = _known(clocks, before)
+    known = _map_state(clocks, before)
     known.close(spec.heartbeat_sent, ())  # Heartbeats of earlier ticks are not part of this step's universe.
     return Abstract(
-        alike(known), frozenset(), calls, alike(_known(clocks, after)), frozenset(), {spec.Heartbeat: heartbeats}, contents
+        alike(known), frozenset(), calls, alike(_map_state(clocks, after)), frozenset(), {spec.Heartbeat: heartbeats}, contents
     )
 
 
-def _known(clocks: Clocks, state: Position) -> Known:
+def _map_state(clocks: Clocks, state: Position) -> Known:
     known = Known()
     heard = dict.fromkeys(IDS, 0)
-    for tick, turns in enumerate(clocks.turns(state)):
+    for tick, turns in enumerate(clocks.get_turns(state)):
         if tick == state.fault.tick and state.fault.restarts:
             heard[state.fault.restarts] = tick
-        heard |= {turn.member: tick + 1 for turn in turns if _sends(turn, MessageType.MsgHeartbeatResp)}
+        heard |= {turn.member: tick + 1 for turn in turns if _has_sent(turn, MessageType.MsgHeartbeatResp)}
     for member, standing in zip(IDS, state.members, strict=True):
         known.close(spec.left, (member,), *range(standing.term))
         known.assign(spec.since_heard, (member,), state.ticks - heard[member])
@@ -88,7 +88,7 @@ def _known(clocks: Clocks, state: Position) -> Known:
     return known
 
 
-def _proposals(turns: Sequence[Turn]) -> Iterator[Proposal]:
+def _derive_actions(turns: Sequence[Turn]) -> Iterator[Proposal]:
     """Yield the actions of a tick. A heartbeat is named by its leader and term."""
     for turn in turns:
         member = turn.member
@@ -97,20 +97,20 @@ def _proposals(turns: Sequence[Turn]) -> Iterator[Proposal]:
         sender = turn.received.from_ if turn.received else member
         if term > turn.before.term:
             yield "update_term", own
-        if _sends(turn, MessageType.MsgVote) or _sends(turn, MessageType.MsgVoteResp):
+        if _has_sent(turn, MessageType.MsgVote) or _has_sent(turn, MessageType.MsgVoteResp):
             yield "grant_vote", own
         if turn.after.leads and not turn.before.leads:
             yield "become_leader", own | {"q": frozenset([member, sender])}
-        if _sends(turn, MessageType.MsgHeartbeat):
+        if _has_sent(turn, MessageType.MsgHeartbeat):
             yield "send_heartbeat", own | {"m": (member, term)}
-        if turn.received and _sends(turn, MessageType.MsgHeartbeatResp):
+        if turn.received and _has_sent(turn, MessageType.MsgHeartbeatResp):
             yield "receive_heartbeat", {"n": member, "m": (sender, turn.received.term)}
         if turn.received and turn.received.type is MessageType.MsgHeartbeatResp and turn.after.leads:
             yield "receive_answer", own | {"k": sender, "m": (member, turn.received.term)}
 
 
-def _sends(turn: Turn, type_: MessageType) -> bool:
+def _has_sent(turn: Turn, type_: MessageType) -> bool:
     return any(message.type is type_ and not message.reject for message in turn.sent)
 
 
-LEASE_READS = RefinementMap(spec.lease_reads, leaves_out, read)
+LEASE_READS = RefinementMap(spec.lease_reads, list_unsupported, read)

@@ -3,11 +3,12 @@
 With it, `kubeproof explore` checks that each step of impl/raft is a sequence of actions of the proven specification. Steps are
 checked for one member at a time, from three ingredients:
 
-- `known_of` maps the member's state: its term, log and commit index, and for its own term its vote and whether it is leader.
+- `map_state` maps the member's state: its term, log and commit index, and for its own term its vote and whether it is leader.
   Earlier terms, compacted entries and other members stay unknown. An invariant says that nothing has happened in later terms.
-- `knowledge` and `facts` say what a state or message implies about others, such as a granted vote. A step may assume this of
-  its inputs, and must justify it for its outputs.
-- `calls` lists the actions that the step should correspond to. One-letter keys are their parameter names in the specification.
+- `knowledge` and `derive_facts` say what a state or message implies about others, such as a granted vote. A step may assume
+  this of its inputs, and must justify it for its outputs.
+- `derive_actions` lists the actions that the step should correspond to. One-letter keys are their parameter names in the
+  specification.
 
 This mapping requires synchronous writes and a fixed membership. `membership` covers the other cases.
 """
@@ -24,10 +25,10 @@ from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Facts, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Alike, Once
+from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, COMPACT, RESTART
-from kubeproof.conformance.systems.raft.model.prepare import before, prepared
+from kubeproof.conformance.systems.raft.model.prepare import build_preparing_members, prepare_initial_state
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.impl.raft.types import NO_ID, Entry, EntryType, Message, MessageType, Snapshot, StateType
@@ -44,10 +45,10 @@ WITH_CONTENTS: dict[MessageType, Sort] = {
 }
 """The messages that are elements of the specification, with their sorts."""
 
-FUTURE = frozenset({MessageType.MsgPreVote, MessageType.MsgPreVoteResp})
+PRE_VOTE_TYPES = frozenset({MessageType.MsgPreVote, MessageType.MsgPreVoteResp})
 """Messages that may carry a term in which no member has campaigned."""
 
-BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
+UNSUPPORTED_OPTIONS = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
 """The options of a setup that this mapping does not cover (docs/specifications/raft.md)."""
 
 
@@ -74,37 +75,37 @@ class Step:
         return isinstance(self.cause, Event) and self.cause.name == name
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
         return ["other systems than raft"]
-    return [name for name in BEYOND if getattr(setup, name)]
+    return [name for name in UNSUPPORTED_OPTIONS if getattr(setup, name)]
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate the steps of running members. A panic violates a property of its own, and a stopped member takes no steps."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
-    first, prepared = beginning(setup)
-    preparation = of_running(prepared)
-    steps = of_running(taken)
-    common = world(setup, first, map(step_of, [*preparation, *steps]))
+    first, prepared = replay_preparation(setup)
+    preparation = select_running_steps(prepared)
+    steps = select_running_steps(taken)
+    common = build_world(setup, first, map(convert_transition, [*preparation, *steps]))
     mapped = Map(common)
     return Reading(
         common,
         [First(mapped.known(state), mapped.knowledge(state)) for state in first],
         steps,
-        lambda transition: mapped.abstract(step_of(transition)),
+        lambda transition: mapped.abstract(convert_transition(transition)),
         preparation,
     )
 
 
-def of_running(taken: Iterable[Transition]) -> list[Transition]:
+def select_running_steps(taken: Iterable[Transition]) -> list[Transition]:
     """Return the steps of members that run before and after them."""
     return [transition for transition in taken if isinstance(transition[1], Running) and isinstance(transition[3].state, Running)]
 
 
-def step_of(taken: Transition) -> Step:
+def convert_transition(taken: Transition) -> Step:
     """Convert the explorer's transition of a running member into a `Step`."""
     _, state, cause, step = taken
     reached = step.state
@@ -116,26 +117,26 @@ def step_of(taken: Transition) -> Step:
     return Step(state, body, reached, tuple([sent.body for sent in sends if isinstance(sent.body, Message)]))
 
 
-def beginning(setup: Setup) -> tuple[list[Running], list[Transition]]:
+def replay_preparation(setup: Setup) -> tuple[list[Running], list[Transition]]:
     """Return the members as they start from empty disks, and the steps from there to the first state of the search."""
-    first = [state for state in before(setup).initial() if isinstance(state, Running)]
-    states: list[system.Local] = list(before(setup).initial())
+    first = [state for state in build_preparing_members(setup).initial() if isinstance(state, Running)]
+    states: list[system.Local] = list(build_preparing_members(setup).initial())
     taken: list[Transition] = []
-    for action in prepared(setup)[1]:
+    for action in prepare_initial_state(setup)[1]:
         for component, cause, step in action.taken:
             taken.append((component, states[component], cause, step))
             states[component] = step.state
     return first, taken
 
 
-def world(setup: Setup, first: Iterable[Running], steps: Iterable[Step]) -> World:
+def build_world(setup: Setup, first: Iterable[Running], steps: Iterable[Step]) -> World:
     """Build the universes and the constant relations and functions that all states and steps share."""
     states = [*first, *(state for step in steps for state in (step.before, step.after))]
     terms = max(state.term for state in states) + 2
     indexes = max(state.log[-1].index for state in states) + 2
     voters = setup.conf_state.voters
     quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
-    payloads = {NOTHING, *(payload(entry) for state in states for entry in state.log)}
+    payloads = {NOTHING, *(get_payload(entry) for state in states for entry in state.log)}
     return World(
         universes={
             spec.Node: setup.ids,
@@ -162,28 +163,28 @@ class Map:
     def __init__(self, common: World) -> None:
         universes = common.universes
         self.quorums: Sequence[frozenset[int]] = universes[spec.Quorum]
-        known: Alike[Known] = Alike()
-        self.known = known.once(partial(known_of, universes[spec.Term], universes[spec.Index]))
-        self.knowledge: Once[Running, Facts] = Once(lambda state: frozenset(knowledge(state)))
-        self._facts: Once[Message, Facts] = Once(lambda message: frozenset(facts(message)))
-        self._element = Once(element)
-        self._contents = Once(contents)
+        known: ContentInterner[Known] = ContentInterner()
+        self.known = known.memoize(partial(map_state, universes[spec.Term], universes[spec.Index]))
+        self.knowledge: IdentityCache[Running, Facts] = IdentityCache(lambda state: frozenset(derive_knowledge(state)))
+        self._facts: IdentityCache[Message, Facts] = IdentityCache(lambda message: frozenset(derive_facts(message)))
+        self._element = IdentityCache(map_message)
+        self._contents = IdentityCache(map_contents)
 
     def abstract(self, step: Step) -> Abstract:
         """Translate a step into the specification's terms."""
         arrived = () if step.message is None else (step.message,)
-        elements, values = self._messages((*arrived, *step.sends))
+        elements, values = self._map_messages((*arrived, *step.sends))
         return Abstract(
             self.known(step.before),
             self.knowledge(step.before).union(*map(self._facts, arrived)),
-            tuple(calls(step, self.quorums)),
+            tuple(derive_actions(step, self.quorums)),
             self.known(step.after),
             self.knowledge(step.after).union(*map(self._facts, step.sends)),
             elements,
             values,
         )
 
-    def _messages(self, messages: Iterable[Message]) -> tuple[dict[Any, Any], dict[Any, Any]]:
+    def _map_messages(self, messages: Iterable[Message]) -> tuple[dict[Any, Any], dict[Any, Any]]:
         """Return the appends, heartbeats and snapshots as elements by sort, and the function values that are their contents."""
         elements: dict[Sort, list[Message]] = {}
         values: dict[Function, dict[tuple[Any, ...], Any]] = {}
@@ -198,7 +199,7 @@ class Map:
         return elements, values
 
 
-def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Known:
+def map_state(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Known:
     """Return the values of the specification's relations that a member's state determines."""
     known = Known()
     member = state.id
@@ -225,16 +226,16 @@ def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Kn
 
 
 def _map_entry(known: Known, state: Running, index: int) -> None:
-    entry = entry_at(state.log, index)
+    entry = get_entry(state.log, index)
     if entry is None:
         known.close(spec.log, (state.id, index))
         return
     known.close(spec.log, (state.id, index), entry.term)
     if index == 0 or index > state.log[0].index:  # The last compacted entry keeps its term, but not its payload.
-        known.assign(spec.value, (state.id, index), payload(entry))
+        known.assign(spec.value, (state.id, index), get_payload(entry))
 
 
-def contents(m: Message) -> dict[Function, dict[tuple[Any, ...], Any]]:
+def map_contents(m: Message) -> dict[Function, dict[tuple[Any, ...], Any]]:
     """Return the fields of an append, heartbeat or snapshot as values of the specification's functions."""
     if m.type is MessageType.MsgApp:
         return {
@@ -243,12 +244,12 @@ def contents(m: Message) -> dict[Function, dict[tuple[Any, ...], Any]]:
             spec.append_previous_term: {(m,): m.log_term},
             spec.append_last: {(m,): m.index + len(m.entries)},
             spec.append_entry: {(m, entry.index): entry.term for entry in m.entries},
-            spec.append_value: {(m, entry.index): payload(entry) for entry in m.entries},
+            spec.append_value: {(m, entry.index): get_payload(entry) for entry in m.entries},
             spec.append_commit: {(m,): m.commit},
         }
     if m.type is MessageType.MsgHeartbeat:
         return {spec.heartbeat_term: {(m,): m.term}, spec.heartbeat_to: {(m,): m.to}, spec.heartbeat_commit: {(m,): m.commit}}
-    snapshot = covered(m)
+    snapshot = get_snapshot(m)
     return {
         spec.snapshot_term: {(m,): m.term},
         spec.snapshot_index: {(m,): snapshot.index},
@@ -256,32 +257,32 @@ def contents(m: Message) -> dict[Function, dict[tuple[Any, ...], Any]]:
     }
 
 
-def element(message: Message) -> Message:
+def map_message(message: Message) -> Message:
     """Return the element for a message. The specification ignores its sender, and the receiver of entries and snapshots."""
     is_for_any_receiver = message.type in (MessageType.MsgApp, MessageType.MsgSnap)
     return message._replace(from_=NO_ID, to=NO_ID if is_for_any_receiver else message.to)
 
 
-def covered(message: Message) -> Snapshot:
+def get_snapshot(message: Message) -> Snapshot:
     """Return the snapshot that a message carries."""
     assert message.snapshot is not None
     return message.snapshot
 
 
-def payload(entry: Entry) -> Payload:
+def get_payload(entry: Entry) -> Payload:
     """Return what the specification calls the value of an entry."""
     return entry.type, entry.data
 
 
-def entry_at(log: Sequence[Entry], index: int) -> Entry | None:
+def get_entry(log: Sequence[Entry], index: int) -> Entry | None:
     """Return the entry at an index, or None if the log does not have it."""
     at = index - log[0].index
     return log[at] if 0 <= at < len(log) else None
 
 
-def term_at(log: Sequence[Entry], index: int) -> int | None:
+def get_term(log: Sequence[Entry], index: int) -> int | None:
     """Return the term of the entry at an index, or None if the log does not have it."""
-    entry = entry_at(log, index)
+    entry = get_entry(log, index)
     return None if entry is None else entry.term
 
 
@@ -297,7 +298,7 @@ def was_elected(state: Running, term: int) -> bool | None:
 # ---- facts of states and messages
 
 
-def knowledge(state: Running) -> Iterator[Fact]:
+def derive_knowledge(state: Running) -> Iterator[Fact]:
     """Yield the facts that a member relies on: terms that have started, and the votes and acknowledgements it has counted.
 
     A member has acknowledged its entries of the current term and all before them, so it may acknowledge them again without a
@@ -306,7 +307,7 @@ def knowledge(state: Running) -> Iterator[Fact]:
     if state.term:
         yield spec.begun, (state.term,)
         own = max((entry.index for entry in state.log if entry.term == state.term), default=0)
-        yield from _acknowledged(state.id, state.term, own)
+        yield from _derive_acknowledgements(state.id, state.term, own)
     tracker = state.node.raft.tracker
     for voter in (voter for voter, granted in tracker.votes if granted):
         if state.role is StateType.StateCandidate:
@@ -315,33 +316,33 @@ def knowledge(state: Running) -> Iterator[Fact]:
             yield spec.pre_vote_granted, (voter, state.term, state.id)
     if state.leads:
         for member, progress in tracker.progress:
-            yield from _acknowledged(member, state.term, progress.match)
+            yield from _derive_acknowledgements(member, state.term, progress.match)
 
 
-def facts(message: Message) -> Iterator[Fact]:
+def derive_facts(message: Message) -> Iterator[Fact]:
     """Yield the facts that a message implies."""
     kind = message.type
     sender = message.from_
     term = message.term
-    if term and (kind not in FUTURE or message.reject):
+    if term and (kind not in PRE_VOTE_TYPES or message.reject):
         yield spec.begun, (term,)
     if kind is MessageType.MsgVote:
         yield spec.vote_requested, (sender, term, message.index, message.log_term)
     elif kind is MessageType.MsgPreVote:
         yield spec.pre_vote_requested, (sender, term, message.index, message.log_term)
     elif kind is MessageType.MsgApp:
-        yield spec.append_sent, (element(message),)
+        yield spec.append_sent, (map_message(message),)
     elif kind is MessageType.MsgSnap:
-        yield spec.snapshot_sent, (element(message),)
+        yield spec.snapshot_sent, (map_message(message),)
     elif kind is MessageType.MsgHeartbeat and message.commit:
-        yield spec.heartbeat_sent, (element(message),)
+        yield spec.heartbeat_sent, (map_message(message),)
     elif kind is MessageType.MsgTimeoutNow:
         yield spec.timeout_now_sent, (term, message.to)
     elif not message.reject:
-        yield from _agreed(message)
+        yield from _derive_acceptance_facts(message)
 
 
-def _agreed(response: Message) -> Iterator[Fact]:
+def _derive_acceptance_facts(response: Message) -> Iterator[Fact]:
     kind = response.type
     sender = response.from_
     term = response.term
@@ -350,25 +351,25 @@ def _agreed(response: Message) -> Iterator[Fact]:
     elif kind is MessageType.MsgPreVoteResp:
         yield from ((spec.pre_vote_granted, (sender, earlier, response.to)) for earlier in range(term + 1))
     elif kind is MessageType.MsgAppResp:
-        yield from _acknowledged(sender, term, response.index)
+        yield from _derive_acknowledgements(sender, term, response.index)
 
 
-def _acknowledged(member: int, term: int, last: int) -> Iterator[Fact]:
+def _derive_acknowledgements(member: int, term: int, last: int) -> Iterator[Fact]:
     return ((spec.acked, (member, term, index)) for index in range(1, last + 1))
 
 
 # ---- the actions of a step
 
 
-def calls(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Call]:
+def derive_actions(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Call]:
     """Yield the specification's actions that a step should correspond to, in order."""
     for name, arguments in (
-        *_enters_term(step, quorums),
-        *_grants(step),
-        *_is_elected(step, quorums),
-        *_takes_entries(step),
-        *_commits(step, quorums),
-        *_sends(step),
+        *_map_term_change(step, quorums),
+        *_map_granted_votes(step),
+        *_map_election(step, quorums),
+        *_map_log_change(step),
+        *_map_commit(step, quorums),
+        *_map_sends(step),
     ):
         yield Call(name, tuple(({"n": step.id} | arguments).items()))
 
@@ -377,7 +378,7 @@ Proposal = tuple[str, dict[str, Any]]
 """An action of the specification that a step should correspond to: its name and its arguments."""
 
 
-def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
+def _map_term_change(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     before = step.before
     after = step.after
     message = step.message
@@ -385,11 +386,11 @@ def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Prop
     own = {"t": before.term, "i": last.index, "u": last.term}
     if message is None:
         if step.happens(CAMPAIGN):
-            yield from _campaigns(step, own, quorums)
+            yield from _map_campaign(step, own, quorums)
     elif after.term == before.term:
         return
     elif message.type is MessageType.MsgPreVoteResp and not message.reject:
-        yield "campaign_after_pre_vote", own | {"t2": after.term, "q": quorum_among(_votes(step), quorums)}
+        yield "campaign_after_pre_vote", own | {"t2": after.term, "q": choose_quorum(_collect_votes(step), quorums)}
     else:
         if before.term < message.term:
             yield "update_term", {"t": before.term, "t2": message.term}
@@ -397,7 +398,7 @@ def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Prop
             yield "receive_timeout_now", own | {"t": message.term, "t2": after.term}
 
 
-def _campaigns(step: Step, own: dict[str, Any], quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
+def _map_campaign(step: Step, own: dict[str, Any], quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     term = step.before.term
     entered = step.after.term
     if step.after.role is StateType.StatePreCandidate or (step.before.pre_vote and entered != term):
@@ -405,21 +406,21 @@ def _campaigns(step: Step, own: dict[str, Any], quorums: Sequence[frozenset[int]
         yield "grant_pre_vote", own | {"t2": term + 1, "c": step.id, "j": own["i"], "v": own["u"]}
     if entered != term:
         name = "campaign_after_pre_vote" if step.before.pre_vote else "campaign"
-        yield name, own | {"t2": entered, "q": quorum_among({step.id}, quorums)}
+        yield name, own | {"t2": entered, "q": choose_quorum({step.id}, quorums)}
 
 
-def _votes(step: Step) -> set[int]:
+def _collect_votes(step: Step) -> set[int]:
     """Return the members that have voted for this one, including the vote that arrives."""
     counted = {voter for voter, granted in step.before.node.raft.tracker.votes if granted}
     return counted if step.message is None or step.message.reject else counted | {step.message.from_}
 
 
-def quorum_among(members: set[int], quorums: Sequence[frozenset[int]]) -> frozenset[int]:
+def choose_quorum(members: set[int], quorums: Sequence[frozenset[int]]) -> frozenset[int]:
     """Return a quorum among these members. If there is none, return any quorum, so that the action's guard fails."""
     return next((quorum for quorum in quorums if quorum <= members), quorums[0])
 
 
-def _grants(step: Step) -> Iterator[Proposal]:
+def _map_granted_votes(step: Step) -> Iterator[Proposal]:
     request = step.message
     last = step.before.log[-1]
     if request is None:
@@ -439,50 +440,50 @@ def _grants(step: Step) -> Iterator[Proposal]:
             yield "grant_pre_vote", arguments | {"t2": response.term}
 
 
-def _is_elected(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
+def _map_election(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     if step.after.leads and not step.before.leads:
-        yield "become_leader", {"t": step.after.term, "q": quorum_among(_votes(step), quorums)}
+        yield "become_leader", {"t": step.after.term, "q": choose_quorum(_collect_votes(step), quorums)}
 
 
-def _takes_entries(step: Step) -> Iterator[Proposal]:
+def _map_log_change(step: Step) -> Iterator[Proposal]:
     after = step.after
     message = step.message
     if after.leads:
-        yield from _proposes(step)
+        yield from _map_proposals(step)
     elif message is not None and message.type is MessageType.MsgApp and _is_accepted(step, message):
-        yield _takes_append(step.before, message)
+        yield _map_received_append(step.before, message)
     elif message is not None and message.type is MessageType.MsgSnap and _is_accepted(step, message):
-        yield _takes_snapshot(step, message)
+        yield _map_received_snapshot(step, message)
 
 
-def _proposes(step: Step) -> Iterator[Proposal]:
+def _map_proposals(step: Step) -> Iterator[Proposal]:
     before = step.before
     after = step.after
     for last, new in pairwise(after.log):
         if new.index > before.log[-1].index:
-            yield "propose", {"t": after.term, "i": last.index, "u": last.term, "j": new.index, "v": payload(new)}
-    if (match := _own_match(after, after.term)) > _own_match(before, after.term):
+            yield "propose", {"t": after.term, "i": last.index, "u": last.term, "j": new.index, "v": get_payload(new)}
+    if (match := _get_own_match(after, after.term)) > _get_own_match(before, after.term):
         yield "acknowledge_own", {"t": after.term, "i": match}
 
 
-def _takes_append(before: Running, message: Message) -> Proposal:
-    missing = [entry.index for entry in message.entries if term_at(before.log, entry.index) != entry.term]
+def _map_received_append(before: Running, message: Message) -> Proposal:
+    missing = [entry.index for entry in message.entries if get_term(before.log, entry.index) != entry.term]
     if message.index < before.commit:
-        return "acknowledge_committed", {"m": element(message), "i": before.commit}
+        return "acknowledge_committed", {"m": map_message(message), "i": before.commit}
     if not missing:
-        return "receive_known_append", {"m": element(message)}
-    return "receive_new_append", {"m": element(message), "i": missing[0]}
+        return "receive_known_append", {"m": map_message(message)}
+    return "receive_new_append", {"m": map_message(message), "i": missing[0]}
 
 
-def _takes_snapshot(step: Step, message: Message) -> Proposal:
-    snapshot = covered(message)
+def _map_received_snapshot(step: Step, message: Message) -> Proposal:
+    snapshot = get_snapshot(message)
     if step.after.commit == step.before.commit:
-        return "receive_old_snapshot", {"m": element(message), "i": step.before.commit}
-    known = term_at(step.before.log, snapshot.index) == snapshot.term
-    return "receive_known_snapshot" if known else "receive_new_snapshot", {"m": element(message)}
+        return "receive_old_snapshot", {"m": map_message(message), "i": step.before.commit}
+    known = get_term(step.before.log, snapshot.index) == snapshot.term
+    return "receive_known_snapshot" if known else "receive_new_snapshot", {"m": map_message(message)}
 
 
-def _own_match(state: Running, term: int) -> int:
+def _get_own_match(state: Running, term: int) -> int:
     """Return the index up to which the member, as leader of this term, counts its own entries as acknowledged."""
     leads = state.leads and state.term == term
     return dict(state.node.raft.tracker.progress)[state.id].match if leads else 0
@@ -494,7 +495,7 @@ def _is_accepted(step: Step, message: Message) -> bool:
     )
 
 
-def _commits(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
+def _map_commit(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     after = step.after
     message = step.message
     commit = step.after.commit
@@ -508,18 +509,18 @@ def _commits(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal
         holders = {member for member, progress in after.node.raft.tracker.progress if progress.match >= commit}
         yield (
             "advance_commit",
-            {"t": after.term, "i": commit, "u": term_at(after.log, commit), "q": quorum_among(holders, quorums)},
+            {"t": after.term, "i": commit, "u": get_term(after.log, commit), "q": choose_quorum(holders, quorums)},
         )
     elif message is not None and message.type is MessageType.MsgApp:
-        yield "learn_commit", {"m": element(message), "i": commit}
+        yield "learn_commit", {"m": map_message(message), "i": commit}
     elif message is not None and message.type is MessageType.MsgHeartbeat:
-        yield "receive_heartbeat", {"m": element(message), "i": commit}
+        yield "receive_heartbeat", {"m": map_message(message), "i": commit}
 
 
-def _sends(step: Step) -> Iterator[Proposal]:
-    for message in dict.fromkeys(map(element, step.sends)):
+def _map_sends(step: Step) -> Iterator[Proposal]:
+    for message in dict.fromkeys(map(map_message, step.sends)):
         if message.type is MessageType.MsgApp:
-            last = term_at(step.after.log, message.index + len(message.entries))
+            last = get_term(step.after.log, message.index + len(message.entries))
             yield "send_append", {"t": message.term, "m": message, "u": last}
         elif message.type is MessageType.MsgHeartbeat and message.commit:
             yield "send_heartbeat", {"t": message.term, "m": message}
@@ -529,4 +530,4 @@ def _sends(step: Step) -> Iterator[Proposal]:
             yield "send_timeout_now", {"t": message.term, "c": message.to}
 
 
-RAFT = RefinementMap(spec.raft, leaves_out, read)
+RAFT = RefinementMap(spec.raft, list_unsupported, read)

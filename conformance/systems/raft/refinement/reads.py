@@ -21,25 +21,25 @@ from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Facts, Known, NotAllowed, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.refinement.once import Alike, Once
+from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.systems.raft.model.client import Ask, Client, Served
 from kubeproof.conformance.systems.raft.model.member import RESTART
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
-from kubeproof.conformance.systems.raft.refinement.raft import FUTURE, beginning, quorum_among, was_elected
+from kubeproof.conformance.systems.raft.refinement.raft import PRE_VOTE_TYPES, choose_quorum, replay_preparation, was_elected
 from kubeproof.impl.raft.read_only import PendingRead
 from kubeproof.impl.raft.types import Message, MessageType, ReadState, StateType
 from kubeproof.models import reads as spec
 from kubeproof.models.logic.formulas import Sort
 from kubeproof.models.raft import Index, Node, Quorum, Term
 
-BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
+UNSUPPORTED_OPTIONS = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
 """The options of a setup that this mapping does not cover (docs/specifications/reads.md)."""
 
 NO_CLOCKS = "read_by_lease is not possible: its guard lease_holds is not known to hold, as explored members have no clocks"
 
 HEARTBEAT = MessageType.MsgHeartbeat
-HEARTBEAT_ANSWER = MessageType.MsgHeartbeatResp
+HEARTBEAT_RESPONSE = MessageType.MsgHeartbeatResp
 
 Proposal = tuple[str, dict[str, Any]]
 """An action of the specification that a step should correspond to: its name and its arguments."""
@@ -65,20 +65,20 @@ class Step:
         return self.before.leads and self.after.leads and self.before.term == self.after.term
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
         return ["other systems than raft"]
-    return [name for name in BEYOND if getattr(setup, name)]
+    return [name for name in UNSUPPORTED_OPTIONS if getattr(setup, name)]
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """Translate the steps of the client and of running members. A contradicted client violates a property of its own."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
-    first, prepared = beginning(setup)
+    first, prepared = replay_preparation(setup)
     steps = [transition for transition in taken if _is_covered(transition)]
-    common = world(setup, first, [*prepared, *steps])
+    common = build_world(setup, first, [*prepared, *steps])
     mapped = Map(common.universes, setup)
     return Reading(
         common,
@@ -93,12 +93,12 @@ def _is_covered(taken: Transition) -> bool:
     return any(isinstance(taken[1], kind) and isinstance(taken[3].state, kind) for kind in (Running, Client))
 
 
-def world(setup: Setup, first: Iterable[Running], steps: Sequence[Transition]) -> World:
+def build_world(setup: Setup, first: Iterable[Running], steps: Sequence[Transition]) -> World:
     """Build the universes and the constant relations and functions that all states and steps share."""
     states = [*first, *(state for _, before, _, step in steps for state in (before, step.state))]
     members = [state for state in states if isinstance(state, Running)]
     sent = [message.body for *_, step in steps for message in step.sends]
-    numbers = [last_number(state) for state in members] + [number(body) for body in sent if isinstance(body, Message)]
+    numbers = [get_last_number(state) for state in members] + [decode_number(body) for body in sent if isinstance(body, Message)]
     voters = setup.conf_state.voters
     quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
     return World(
@@ -118,39 +118,39 @@ def world(setup: Setup, first: Iterable[Running], steps: Sequence[Transition]) -
 # ---- numbers and reads
 
 
-def number(message: Message) -> int:
+def decode_number(message: Message) -> int:
     """Return the read number in a heartbeat or its response, or 0 if there is none."""
-    return int.from_bytes(message.context, "little") if message.type in (HEARTBEAT, HEARTBEAT_ANSWER) else 0
+    return int.from_bytes(message.context, "little") if message.type in (HEARTBEAT, HEARTBEAT_RESPONSE) else 0
 
 
-def numbered(state: Running) -> dict[int, PendingRead]:
+def number_pending_reads(state: Running) -> dict[int, PendingRead]:
     """Return the pending reads of a leader by their numbers."""
     reads = state.node.raft.read_only
     return {reads.confirmed + position: pending for position, pending in enumerate(reads.pending, start=1)}
 
 
-def last_number(state: Running) -> int:
+def get_last_number(state: Running) -> int:
     """Return the last number that a leader has assigned, or 0."""
     reads = state.node.raft.read_only
     return reads.confirmed + len(reads.pending)
 
 
-def followers_of(state: Running, x: int) -> set[int]:
+def find_acknowledgers(state: Running, x: int) -> set[int]:
     """Return the members that have acknowledged the leader since this number was assigned."""
     return {voter for voter, acked in state.node.raft.read_only.acks if isinstance(acked, int) and acked >= x}
 
 
-def read_of(message: Message) -> int:
+def decode_read(message: Message) -> int:
     """Return the id of the read in a MsgReadIndex or its response."""
     return int(message.entries[0].data)
 
 
-def waiting(state: Running) -> list[int]:
+def list_postponed_reads(state: Running) -> list[int]:
     """Return the reads that wait until their leader has committed an entry of its own term."""
-    return [read_of(message) for message in state.node.raft.pending_read_index_messages]
+    return [decode_read(message) for message in state.node.raft.pending_read_index_messages]
 
 
-def answer(state: ReadState) -> tuple[int, int]:
+def decode_read_state(state: ReadState) -> tuple[int, int]:
     """Return the id of a confirmed read, and its read index."""
     return int(state.request_ctx), state.index
 
@@ -158,76 +158,76 @@ def answer(state: ReadState) -> tuple[int, int]:
 # ---- facts of states and messages
 
 
-def knowledge(state: object) -> Iterator[Fact]:
+def derive_knowledge(state: object) -> Iterator[Fact]:
     """Yield the facts that a member relies on: votes, responses to heartbeats, and messages about reads."""
     if not isinstance(state, Running):
         return
     if state.role is StateType.StateCandidate:
-        for voter in votes(state):
-            yield from _left(voter, state.term)
-    for r in waiting(state):
+        for voter in collect_votes(state):
+            yield from _derive_left_terms(voter, state.term)
+    for r in list_postponed_reads(state):
         yield spec.asked, (r,)
     for confirmed in state.reads:
-        yield spec.answered, answer(confirmed)
+        yield spec.answered, decode_read_state(confirmed)
     if state.leads:
-        yield from _knowledge_of_leader(state)
+        yield from _derive_leader_knowledge(state)
 
 
-def _knowledge_of_leader(state: Running) -> Iterator[Fact]:
-    for x, pending in numbered(state).items():
-        yield spec.asked, (read_of(pending.request),)
-        yield spec.pending, (state.id, state.term, x, read_of(pending.request), pending.index)
+def _derive_leader_knowledge(state: Running) -> Iterator[Fact]:
+    for x, pending in number_pending_reads(state).items():
+        yield spec.asked, (decode_read(pending.request),)
+        yield spec.pending, (state.id, state.term, x, decode_read(pending.request), pending.index)
     for voter, acked in state.node.raft.read_only.acks:
         if isinstance(acked, int):
-            yield from _acked(voter, state.term, acked)
+            yield from _derive_heartbeat_acks(voter, state.term, acked)
 
 
-def facts(message: object) -> Iterator[Fact]:
+def derive_facts(message: object) -> Iterator[Fact]:
     """Yield the facts that a message implies. If it carries a term, its sender has left all earlier terms."""
     if isinstance(message, Ask):
         yield spec.asked, (message.read,)
     elif isinstance(message, Served):
         yield spec.served, (message.read, message.index)
     elif isinstance(message, Message):
-        if message.type not in FUTURE or message.reject:
-            yield from _left(message.from_, message.term)
-        for index in range(told(message) + 1):
+        if message.type not in PRE_VOTE_TYPES or message.reject:
+            yield from _derive_left_terms(message.from_, message.term)
+        for index in range(get_sent_commit(message) + 1):
             yield spec.commit_told, (message.term, index)
-        yield from _facts_of_read(message)
+        yield from _derive_read_facts(message)
 
 
-def _facts_of_read(message: Message) -> Iterator[Fact]:
+def _derive_read_facts(message: Message) -> Iterator[Fact]:
     if message.type is MessageType.MsgReadIndex:
-        yield spec.asked, (read_of(message),)
+        yield spec.asked, (decode_read(message),)
     elif message.type is MessageType.MsgReadIndexResp:
-        yield spec.answered, (read_of(message), message.index)
-    elif message.type is HEARTBEAT and number(message):
-        yield spec.heartbeat_sent, (message.term, number(message))
-    elif message.type is HEARTBEAT_ANSWER:
-        yield from _acked(message.from_, message.term, number(message))
+        yield spec.answered, (decode_read(message), message.index)
+    elif message.type is HEARTBEAT and decode_number(message):
+        yield spec.heartbeat_sent, (message.term, decode_number(message))
+    elif message.type is HEARTBEAT_RESPONSE:
+        yield from _derive_heartbeat_acks(message.from_, message.term, decode_number(message))
 
 
-def told(message: Message) -> int:
+def get_sent_commit(message: Message) -> int:
     """Return the commit index in a leader's message, or -1 if there is none."""
     if message.type is MessageType.MsgSnap and message.snapshot is not None:
         return message.snapshot.index
     return message.commit if message.type in (MessageType.MsgApp, HEARTBEAT) else -1
 
 
-def _left(member: int, term: int) -> Iterator[Fact]:
+def _derive_left_terms(member: int, term: int) -> Iterator[Fact]:
     return ((spec.left, (member, earlier)) for earlier in range(term))
 
 
-def _acked(member: int, term: int, last: int) -> Iterator[Fact]:
+def _derive_heartbeat_acks(member: int, term: int, last: int) -> Iterator[Fact]:
     return ((spec.heartbeat_acked, (member, term, x)) for x in range(1, last + 1))
 
 
-def votes(state: Running) -> set[int]:
+def collect_votes(state: Running) -> set[int]:
     """Return the members that have voted for a candidate."""
     return {voter for voter, granted in state.node.raft.tracker.votes if granted}
 
 
-def first_own(state: Running) -> int:
+def find_first_own_index(state: Running) -> int:
     """Return the index of the first entry of a leader's own term."""
     return next((entry.index for entry in state.log if entry.term == state.term), state.log[-1].index + 1)
 
@@ -239,12 +239,12 @@ class Map:
     """Maps steps. Each state and message is mapped once, as many steps share it."""
 
     def __init__(self, universes: Mapping[Sort, Sequence[Any]], setup: Setup) -> None:
-        known: Alike[Known] = Alike()
-        self.known = known.once(partial(known_of, universes))
+        known: ContentInterner[Known] = ContentInterner()
+        self.known = known.memoize(partial(map_state, universes))
         self._quorums: Sequence[frozenset[int]] = universes[Quorum]
         self._setup = setup
-        self.knowledge: Once[object, Facts] = Once(lambda state: frozenset(knowledge(state)))
-        self._facts: Once[object, Facts] = Once(lambda message: frozenset(facts(message)))
+        self.knowledge: IdentityCache[object, Facts] = IdentityCache(lambda state: frozenset(derive_knowledge(state)))
+        self._facts: IdentityCache[object, Facts] = IdentityCache(lambda message: frozenset(derive_facts(message)))
 
     def abstract(self, taken: Transition) -> Abstract:
         """Translate a step into the specification's terms. Raises NotAllowed if it relies on a lease."""
@@ -254,41 +254,43 @@ class Map:
         sent = tuple(message.body for message in step.sends)
         given = self.knowledge(before) | self._facts(body)
         claims = self.knowledge(after).union(*map(self._facts, sent))
-        return Abstract(self.known(before), given, tuple(self._calls(before, body, after, sent)), self.known(after), claims)
+        return Abstract(
+            self.known(before), given, tuple(self._derive_calls(before, body, after, sent)), self.known(after), claims
+        )
 
-    def _calls(self, before: object, cause: object, after: object, sends: tuple[object, ...]) -> Iterator[Call]:
+    def _derive_calls(self, before: object, cause: object, after: object, sends: tuple[object, ...]) -> Iterator[Call]:
         if isinstance(before, Client) and isinstance(after, Client):
             if after.asked > before.asked:
                 yield Call("ask", (("r", after.asked),))
             return
         assert isinstance(before, Running)
         assert isinstance(after, Running)
-        for name, arguments in proposals(Step(before, cause, after, sends), self._quorums, self._setup):
+        for name, arguments in derive_actions(Step(before, cause, after, sends), self._quorums, self._setup):
             yield Call(name, tuple(({"n": after.id, "t": after.term} | arguments).items()))
 
 
-def known_of(universes: Mapping[Sort, Sequence[Any]], state: object) -> Known:
+def map_state(universes: Mapping[Sort, Sequence[Any]], state: object) -> Known:
     """Return the values of the specification's relations that the state of a member or the client determines."""
     if isinstance(state, Running):
-        return _known_of_member(state, universes)
+        return _map_member(state, universes)
     assert isinstance(state, Client)
     known = Known()
     known.close(spec.asked, (), *range(1, state.asked + 1))
     return known
 
 
-def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) -> Known:
+def _map_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) -> Known:
     known = Known()
     member = state.id
     known.close(spec.committed, (member,), *range(state.commit + 1))
     if state.leads:
-        for index in range(first_own(state), len(universes[Index])):
+        for index in range(find_first_own_index(state), len(universes[Index])):
             known.set(spec.own, (state.term, index), True)
     known.close(spec.left, (member,), *range(state.term))
     for term in universes[Term]:
         if (leads := was_elected(state, term)) is not None:
             known.set(spec.leader, (member, term), leads)
-            last = last_number(state) if leads else 0
+            last = get_last_number(state) if leads else 0
             known.close(spec.numbered, (member, term), *range(1, last + 1))
     return known
 
@@ -296,60 +298,65 @@ def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) ->
 # ---- the actions of a member's step
 
 
-def proposals(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
+def derive_actions(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
     """Yield the specification's actions that a step should correspond to, in order."""
     if isinstance(step.cause, Event) and step.cause.name == RESTART:
         yield "restart", {"i": step.after.commit}
         return
-    yield from _enters_term(step, quorums)
-    yield from _commits(step)
-    yield from _numbers(step)
-    yield from _sends(step)
-    confirmations = list(_answers(step, quorums, setup))
+    yield from _map_term_change(step, quorums)
+    yield from _map_commit(step)
+    yield from _map_new_reads(step)
+    yield from _map_sends(step)
+    confirmations = list(_map_confirmations(step, quorums, setup))
     yield from confirmations
-    yield from _serves(step, [*_told(step), *((arguments["r"], arguments["i"]) for _, arguments in confirmations)])
+    yield from _map_served_reads(
+        step, [*_find_read_indexes(step), *((arguments["r"], arguments["i"]) for _, arguments in confirmations)]
+    )
 
 
-def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
+def _map_term_change(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     before = step.before
     after = step.after
     if after.term > before.term:
         yield "update_term", {}
     if after.leads and not step.leads_on:
         sender = {step.cause.from_} if isinstance(step.cause, Message) else set()
-        yield "become_leader", {"q": quorum_among({after.id} | votes(before) | sender, quorums), "i": first_own(after)}
+        yield (
+            "become_leader",
+            {"q": choose_quorum({after.id} | collect_votes(before) | sender, quorums), "i": find_first_own_index(after)},
+        )
 
 
-def _commits(step: Step) -> Iterator[Proposal]:
+def _map_commit(step: Step) -> Iterator[Proposal]:
     if step.after.commit > step.before.commit:
         yield "advance_commit" if step.after.leads else "learn_commit", {"i": step.after.commit}
 
 
-def _numbers(step: Step) -> Iterator[Proposal]:
-    last = last_number(step.before) if step.leads_on else 0
-    for x, pending in numbered(step.after).items():
+def _map_new_reads(step: Step) -> Iterator[Proposal]:
+    last = get_last_number(step.before) if step.leads_on else 0
+    for x, pending in number_pending_reads(step.after).items():
         if x > last:
-            yield "receive_read", {"r": read_of(pending.request), "i": pending.index, "x": x}
+            yield "receive_read", {"r": decode_read(pending.request), "i": pending.index, "x": x}
 
 
-def _sends(step: Step) -> Iterator[Proposal]:
-    if (commit := max(map(told, step.messages), default=-1)) >= 0:
+def _map_sends(step: Step) -> Iterator[Proposal]:
+    if (commit := max(map(get_sent_commit, step.messages), default=-1)) >= 0:
         yield "tell_commit", {"i": commit}
-    for kind, x in dict.fromkeys((message.type, number(message)) for message in step.messages if number(message)):
+    for kind, x in dict.fromkeys((message.type, decode_number(message)) for message in step.messages if decode_number(message)):
         yield "send_heartbeat" if kind is HEARTBEAT else "receive_heartbeat", {"x": x}
 
 
-def _answers(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
+def _map_confirmations(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
     """Yield the actions by which a leader confirms reads, immediately or after a quorum has responded."""
-    for x, pending in numbered(step.before).items():
-        if step.leads_on and x not in numbered(step.after):
-            q = quorum_among(followers_of(step.after, x), quorums)
-            yield "confirm_read", {"r": read_of(pending.request), "i": pending.index, "x": x, "q": q}
+    for x, pending in number_pending_reads(step.before).items():
+        if step.leads_on and x not in number_pending_reads(step.after):
+            q = choose_quorum(find_acknowledgers(step.after, x), quorums)
+            yield "confirm_read", {"r": decode_read(pending.request), "i": pending.index, "x": x, "q": q}
     is_alone = len(quorums[0]) == 1
     confirms_immediately = step.after.leads and (is_alone or setup.lease_based_reads)
     if not confirms_immediately:
         return
-    for r in _neither_numbered_nor_kept(step):
+    for r in _list_immediate_reads(step):
         if is_alone:
             yield "answer_alone", {"r": r, "i": step.after.commit, "q": quorums[0]}
         elif setup.terms == 1:  # no newer term can have a leader, however long ago the lease began
@@ -358,27 +365,27 @@ def _answers(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Ite
             raise NotAllowed("read_by_lease", "lease_holds", None, NO_CLOCKS)
 
 
-def _neither_numbered_nor_kept(step: Step) -> list[int]:
+def _list_immediate_reads(step: Step) -> list[int]:
     """Return the reads that a leader confirms without a number: all that it does not postpone until its first commit."""
-    kept = waiting(step.after)
-    return [r for r in (*waiting(step.before), *_arrived(step.cause)) if r not in kept]
+    kept = list_postponed_reads(step.after)
+    return [r for r in (*list_postponed_reads(step.before), *_find_arriving_read(step.cause)) if r not in kept]
 
 
-def _arrived(cause: object) -> Iterator[int]:
+def _find_arriving_read(cause: object) -> Iterator[int]:
     if isinstance(cause, Ask):
         yield cause.read
     elif isinstance(cause, Message) and cause.type is MessageType.MsgReadIndex:
-        yield read_of(cause)
+        yield decode_read(cause)
 
 
-def _told(step: Step) -> Iterator[tuple[int, int]]:
+def _find_read_indexes(step: Step) -> Iterator[tuple[int, int]]:
     """Yield the reads for which the member has a read index, with that index."""
-    yield from map(answer, step.before.reads)
+    yield from map(decode_read_state, step.before.reads)
     if isinstance(step.cause, Message) and step.cause.type is MessageType.MsgReadIndexResp:
-        yield read_of(step.cause), step.cause.index
+        yield decode_read(step.cause), step.cause.index
 
 
-def _serves(step: Step, read_indexes: Sequence[tuple[int, int]]) -> Iterator[Proposal]:
+def _map_served_reads(step: Step, read_indexes: Sequence[tuple[int, int]]) -> Iterator[Proposal]:
     """Yield an action for each read that is served.
 
     If a read has several read indexes, the lowest is sufficient. Without any, the served index is not justified.
@@ -389,4 +396,4 @@ def _serves(step: Step, read_indexes: Sequence[tuple[int, int]]) -> Iterator[Pro
             yield "serve_read", {"r": sent.read, "i": read_index, "j": sent.index}
 
 
-READS = RefinementMap(spec.reads, leaves_out, read)
+READS = RefinementMap(spec.reads, list_unsupported, read)

@@ -12,10 +12,10 @@ from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, recovery_failure
+from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.recording import Recording
-from kubeproof.conformance.systems.raft.simulation.registry import Bug, switched_on
+from kubeproof.conformance.systems.raft.simulation.registry import Bug, inject_bugs
 from kubeproof.impl.cluster.client import Client
 from kubeproof.impl.cluster.script import Script
 from kubeproof.impl.cluster.settings import Settings
@@ -28,13 +28,13 @@ def demonstrate(bug: Bug, *, on: bool, limits: Limits, file: LineSink | None = N
     settings = replace(Settings(), **{**bug.options, **({} if on else bug.off)})
     world = World(0)
     recording = Recording("raft", {"schedule": bug.steps.__name__, "bugs": names}, limits, file)
-    script = Script(world, settings, switched_on(names), Recorder(world, recording.take, reads=True))
+    script = Script(world, settings, inject_bugs(names), Recorder(world, recording.take, reads=True))
     bug.steps(script)
     failure = None
     if bug.breaks == LIVENESS and recording.violation is None:
-        failure = recovery_failure(script.cluster, Client(script.cluster, every_ms=1, reads=False), script.pass_timeout)
+        failure = find_recovery_failure(script.cluster, Client(script.cluster, every_ms=1, reads=False), script.pass_timeout)
     subject = f"{bug.name} {'on' if on else 'off'}"
-    details = recording.counts() | SimulationDetails(schedule=bug.steps.__name__)
+    details = recording.summarize() | SimulationDetails(schedule=bug.steps.__name__)
     if recording.violation is not None:
         verdict = Verdict.VIOLATED
         broken = recording.violation.property

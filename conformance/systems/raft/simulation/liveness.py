@@ -18,25 +18,25 @@ COMMIT_WITHIN_TIMEOUTS = 20
 SETTLED_WITHIN_TIMEOUTS = 100
 
 
-def recovery_failure(cluster: Cluster, client: Client, pass_timeout: Callable[[], object]) -> str | None:
+def find_recovery_failure(cluster: Cluster, client: Client, pass_timeout: Callable[[], object]) -> str | None:
     """Run a healed world, one election timeout with each call of `pass_timeout`. Returns what it failed to do in time, or None.
 
     First a leader must commit its complete log and then a new payload. After that, all running members of its membership must
     have applied the payload, an automatic joint membership must have been left, and no read may be pending.
     """
-    committed = _new_commit(cluster, client, pass_timeout)
+    committed = _await_new_commit(cluster, client, pass_timeout)
     if committed is None:
         problem = "no member is leader" if cluster.leader() is None else "the leader does not commit its log"
         return f"{COMMIT_WITHIN_TIMEOUTS} election timeouts after everything healed {problem}"
     for _ in range(SETTLED_WITHIN_TIMEOUTS):
-        unsettled = _unsettled(cluster, committed)
+        unsettled = _explain_unsettled(cluster, committed)
         if unsettled is None:
             return None
         pass_timeout()
     return f"{SETTLED_WITHIN_TIMEOUTS} election timeouts after a new commit {unsettled}"
 
 
-def _new_commit(cluster: Cluster, client: Client, pass_timeout: Callable[[], object]) -> int | None:
+def _await_new_commit(cluster: Cluster, client: Client, pass_timeout: Callable[[], object]) -> int | None:
     """Propose a payload, and return its index once the same leader has committed it in the same term, or None on timeout.
 
     The payload is proposed only after the leader has committed its log, since a quorum must suffice without new entries.
@@ -54,7 +54,7 @@ def _new_commit(cluster: Cluster, client: Client, pass_timeout: Callable[[], obj
     return None
 
 
-def _unsettled(cluster: Cluster, committed: int) -> str | None:
+def _explain_unsettled(cluster: Cluster, committed: int) -> str | None:
     leader = cluster.leader()
     if leader is None:
         return "no member is leader"

@@ -48,12 +48,12 @@ def _read_option(text: str) -> tuple[str, Any]:
     return name, (numbers[0], numbers[-1]) if isinstance(default, tuple) else numbers[0]
 
 
-def changed_options(given: DataclassInstance) -> dict[str, Any]:
+def find_changed_options(given: DataclassInstance) -> dict[str, Any]:
     """Return the fields that differ from their defaults, by name."""
     return {field.name: value for field in fields(given) if (value := getattr(given, field.name)) != field.default}
 
 
-def varied_settings(seed: int) -> Settings:
+def draw_settings(seed: int) -> Settings:
     """Draw random settings of every kind from the seed.
 
     Asynchronous storage writes are combined with `vote_request_after_write`, since etcd's own order has a known flaw (the bug

@@ -12,10 +12,10 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.raft.simulation.options import DEFAULTS, changed_options, varied_settings
-from kubeproof.conformance.systems.raft.simulation.registry import BUGS, needed_options
+from kubeproof.conformance.systems.raft.simulation.options import DEFAULTS, draw_settings, find_changed_options
+from kubeproof.conformance.systems.raft.simulation.registry import BUGS, collect_needed_options
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from kubeproof.impl.cluster.settings import Settings
 from kubeproof.impl.raft.types import NO_LIMIT
@@ -27,7 +27,7 @@ EVENTS_MAX = 2**63 - 1
 TIME_MAX = 100_000
 TIMES = frozenset({"election_tick", "tick_ms", "disk_ms", "apply_ms", "answer_ms"})
 """Settings that are limited to TIME_MAX, because larger values would stop all progress for a long time."""
-USUAL = Settings()
+DEFAULT_SETTINGS = Settings()
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ class Plan:
     events: int
     faults: tuple[str, ...] = ()
     bugs: tuple[str, ...] = ()
-    settings: Settings = USUAL
+    settings: Settings = DEFAULT_SETTINGS
     reads: bool = True
     liveness: bool = False
     client_ms: int = 5
@@ -52,11 +52,11 @@ class Plan:
 
     def options(self) -> dict[str, Any]:
         """Return the options for the trace's header: size, seed, and everything that differs from the defaults."""
-        described = changed_options(self)
-        return described | changed_options(described.pop("settings", USUAL))
+        described = find_changed_options(self)
+        return described | find_changed_options(described.pop("settings", DEFAULT_SETTINGS))
 
 
-def plan_of(
+def build_plan(
     *,
     nodes: int,
     seed: int,
@@ -67,16 +67,16 @@ def plan_of(
     liveness: bool,
 ) -> Plan:
     """Build the plan for a user's arguments. Raises InvalidInput for an invalid one."""
-    ordered_faults = _known("--faults", faults, ENVIRONMENT_FAULTS)
-    ordered_bugs = _known("--bug", bugs, BUGS)
-    settings = replace(Settings(), **{**needed_options(ordered_bugs), **options})
+    ordered_faults = _order_known("--faults", faults, ENVIRONMENT_FAULTS)
+    ordered_bugs = _order_known("--bug", bugs, BUGS)
+    settings = replace(Settings(), **{**collect_needed_options(ordered_bugs), **options})
     # Lease-based reads need a stricter bound on clocks than this world satisfies (__init__.py). They are checked only on
     # request.
     reads = not settings.lease_based_reads or "lease_outlives_election" in ordered_bugs
-    return _checked(Plan(nodes, seed, events, ordered_faults, ordered_bugs, settings, reads, liveness))
+    return _validate(Plan(nodes, seed, events, ordered_faults, ordered_bugs, settings, reads, liveness))
 
 
-def plan_from(options: Mapping[str, Any]) -> Plan:
+def read_plan(options: Mapping[str, Any]) -> Plan:
     """Rebuild a plan from the options in a trace's header. Raises InvalidInput for an invalid one."""
     parts: dict[str, Any] = {"settings": {}}
     for name, value in options.items():
@@ -89,13 +89,13 @@ def plan_from(options: Mapping[str, Any]) -> Plan:
     try:
         plan = msgspec.convert(parts, Plan)
     except msgspec.ValidationError as error:
-        raise InvalidInput("options", None, explained(str(error), Plan)) from error
-    faults = _known("faults", plan.faults, ENVIRONMENT_FAULTS)
-    bugs = _known("bugs", plan.bugs, BUGS)
-    return _checked(replace(plan, faults=faults, bugs=bugs))
+        raise InvalidInput("options", None, explain_validation_error(str(error), Plan)) from error
+    faults = _order_known("faults", plan.faults, ENVIRONMENT_FAULTS)
+    bugs = _order_known("bugs", plan.bugs, BUGS)
+    return _validate(replace(plan, faults=faults, bugs=bugs))
 
 
-def _checked(plan: Plan) -> Plan:
+def _validate(plan: Plan) -> Plan:
     """Return the plan if all values are in range, and otherwise raise InvalidInput."""
     times = (1, TIME_MAX)
     bounds = {"nodes": (1, NODES_MAX), "seed": (0, SEED_MAX), "events": (1, EVENTS_MAX), "client_ms": times, "fault_ms": times}
@@ -114,7 +114,7 @@ def _require_range(name: str, value: int | tuple[int, int], least: int, most: in
         raise InvalidInput(name, None, f"expected {least} to {most}, got {value}")
 
 
-def varied_plan(seed: int, events: int) -> Plan:
+def draw_plan(seed: int, events: int) -> Plan:
     """Draw the size, settings and faults from the seed. Each fault is likely, and the run ends with a check of recovery.
 
     A cluster that starts with one voter gets no reads: a single voter serves them immediately, which is a known flaw (the bug
@@ -124,10 +124,10 @@ def varied_plan(seed: int, events: int) -> Plan:
     nodes = stream.choose((1, 2, 3, 3, 3, 4, 5, 5, 7))
     faults = tuple(name for name in ENVIRONMENT_FAULTS if stream.chance(0.7))
     fault_ms = stream.choose((20, 60, 200))
-    return Plan(nodes, seed, events, faults, settings=varied_settings(seed), reads=nodes > 1, liveness=True, fault_ms=fault_ms)
+    return Plan(nodes, seed, events, faults, settings=draw_settings(seed), reads=nodes > 1, liveness=True, fault_ms=fault_ms)
 
 
-def _known(option: str, names: Collection[str], known: Iterable[str]) -> tuple[str, ...]:
+def _order_known(option: str, names: Collection[str], known: Iterable[str]) -> tuple[str, ...]:
     """Return the names in the order of `known`. Raises InvalidInput for an unknown one."""
     ordered = tuple(name for name in known if name in names)
     unknown = sorted(set(names) - set(ordered))

@@ -28,7 +28,7 @@ _CHANGES: dict[ConfChangeType, events.ChangeType] = {ConfChangeType[name]: name 
 _TRANSITIONS: dict[ConfChangeTransition, events.Transition] = {
     ConfChangeTransition[name]: name for name in get_args(events.Transition)
 }
-_PLAIN: dict[str, Callable[..., events.Event]] = {
+_EVENTS_WITHOUT_ARGUMENTS: dict[str, Callable[..., events.Event]] = {
     "start": events.Start,
     "become_follower": events.BecomeFollower,
     "become_pre_candidate": events.BecomePreCandidate,
@@ -53,28 +53,28 @@ class Recorder:
     def trace(self, action: str, node: object, subject: object) -> None:
         """Record an event of Raft's trace. `node` is the Raft object; `subject` depends on the action."""
         assert isinstance(node, Raft)
-        actor = _name(node.id)
+        actor = _format_id(node.id)
         time_ms = self._world.now_ms
-        state = _state(node)
+        state = _convert_state(node)
         if action == "send" or action == "receive":
             assert isinstance(subject, types.Message)
             kind = events.Send if action == "send" else events.Receive
-            self._take(kind(actor=actor, time_ms=time_ms, state=state, message=_message(subject)))
-        elif action in _PLAIN:
-            self._take(_PLAIN[action](actor=actor, time_ms=time_ms, state=state))
+            self._take(kind(actor=actor, time_ms=time_ms, state=state, message=_convert_message(subject)))
+        elif action in _EVENTS_WITHOUT_ARGUMENTS:
+            self._take(_EVENTS_WITHOUT_ARGUMENTS[action](actor=actor, time_ms=time_ms, state=state))
         elif isinstance(subject, types.Entry):
             args = events.ReplicateArgs(index=subject.index, payload=subject.data.hex())
             self._take(events.Replicate(actor=actor, time_ms=time_ms, state=state, args=args))
         elif isinstance(subject, TrackerConfig):
-            membership = _membership(subject)
+            membership = _convert_membership(subject)
             self._take(events.ApplyConfChange(actor=actor, time_ms=time_ms, state=state, args=membership))
         else:
             assert isinstance(subject, ConfChange | ConfChangeV2)
-            self._take(events.ChangeConf(actor=actor, time_ms=time_ms, state=state, args=_changes(subject)))
+            self._take(events.ChangeConf(actor=actor, time_ms=time_ms, state=state, args=_convert_changes(subject)))
 
     def observe(self, action: str, id_: int, arguments: Mapping[str, Any]) -> None:
         """Record an event of a member outside of Raft."""
-        actor = _name(id_)
+        actor = _format_id(id_)
         time_ms = self._world.now_ms
         if action == "apply":
             self._take(events.Apply(actor=actor, time_ms=time_ms, args=events.ApplyArgs(**arguments)))
@@ -92,52 +92,52 @@ class Recorder:
     def network(self, what: str, _sender: int, _receiver: int, message: types.Message) -> None:
         """Record that the network has dropped or duplicated a message."""
         kind = events.Drop if what == "drop" else events.Duplicate
-        self._take(kind(actor=NETWORK, time_ms=self._world.now_ms, message=_message(message)))
+        self._take(kind(actor=NETWORK, time_ms=self._world.now_ms, message=_convert_message(message)))
 
     def partition(self, groups: tuple[tuple[int, ...], ...]) -> None:
         """Record a partition into groups, or its end. One-way cuts are visible only by the dropped messages."""
         if groups:
-            args = events.PartitionArgs(groups=tuple(map(_names, groups)))
+            args = events.PartitionArgs(groups=tuple(map(_format_ids, groups)))
             self._take(events.Partition(actor=NETWORK, time_ms=self._world.now_ms, args=args))
         else:
             self._take(events.Heal(actor=NETWORK, time_ms=self._world.now_ms))
 
 
 @lru_cache(maxsize=1 << 12)
-def _name(id_: int) -> str:
+def _format_id(id_: int) -> str:
     return str(id_) if id_ else ""
 
 
 @lru_cache(maxsize=1 << 12)
-def _names(ids: MajorityConfig | tuple[int, ...]) -> tuple[str, ...]:
+def _format_ids(ids: MajorityConfig | tuple[int, ...]) -> tuple[str, ...]:
     return tuple(map(str, sorted(ids)))
 
 
-def _state(node: Raft) -> events.State:
+def _convert_state(node: Raft) -> events.State:
     voters = node.tracker.config.voters
     return events.State(
         term=node.term,
-        vote=_name(node.vote),
+        vote=_format_id(node.vote),
         commit=node.log.committed,
         role=_ROLES[node.state],
         last_index=node.log.last_index(),
-        voters=_names(voters.incoming),
-        voters_outgoing=_names(voters.outgoing),
+        voters=_format_ids(voters.incoming),
+        voters_outgoing=_format_ids(voters.outgoing),
     )
 
 
-def _message(message: types.Message) -> events.Message:
+def _convert_message(message: types.Message) -> events.Message:
     return events.Message(
         type=_MESSAGE_TYPES[message.type],
-        from_=_name(message.from_),
-        to=_name(message.to),
+        from_=_format_id(message.from_),
+        to=_format_id(message.to),
         term=message.term,
         log_term=message.log_term,
         index=message.index,
-        entries=tuple([_entry(entry) for entry in message.entries]),
+        entries=tuple([_convert_entry(entry) for entry in message.entries]),
         commit=message.commit,
-        vote=_name(message.vote),
-        snapshot=None if message.snapshot is None else _snapshot(message.snapshot),
+        vote=_format_id(message.vote),
+        snapshot=None if message.snapshot is None else _convert_snapshot(message.snapshot),
         reject=message.reject,
         reject_hint=message.reject_hint,
         context=message.context.hex(),
@@ -145,37 +145,37 @@ def _message(message: types.Message) -> events.Message:
 
 
 @lru_cache(maxsize=1 << 12)
-def _entry(entry: types.Entry) -> events.Entry:
+def _convert_entry(entry: types.Entry) -> events.Entry:
     return events.Entry(term=entry.term, type=_ENTRY_TYPES[entry.type], payload=entry.data.hex())
 
 
 @lru_cache(maxsize=1 << 8)
-def _snapshot(snapshot: types.Snapshot) -> events.Snapshot:
+def _convert_snapshot(snapshot: types.Snapshot) -> events.Snapshot:
     conf_state = snapshot.conf_state
     return events.Snapshot(
         index=snapshot.index,
         term=snapshot.term,
-        voters=_names(conf_state.voters),
-        voters_outgoing=_names(conf_state.voters_outgoing),
-        learners=_names(conf_state.learners),
-        learners_next=_names(conf_state.learners_next),
+        voters=_format_ids(conf_state.voters),
+        voters_outgoing=_format_ids(conf_state.voters_outgoing),
+        learners=_format_ids(conf_state.learners),
+        learners_next=_format_ids(conf_state.learners_next),
         auto_leave=conf_state.auto_leave,
     )
 
 
-def _membership(config: TrackerConfig) -> events.ApplyConfChangeArgs:
+def _convert_membership(config: TrackerConfig) -> events.ApplyConfChangeArgs:
     return events.ApplyConfChangeArgs(
-        voters=_names(config.voters.incoming),
-        voters_outgoing=_names(config.voters.outgoing),
-        learners=_names(config.learners or ()),
-        learners_next=_names(config.learners_next or ()),
+        voters=_format_ids(config.voters.incoming),
+        voters_outgoing=_format_ids(config.voters.outgoing),
+        learners=_format_ids(config.learners or ()),
+        learners_next=_format_ids(config.learners_next or ()),
         auto_leave=config.auto_leave,
     )
 
 
-def _changes(change: ConfChange | ConfChangeV2) -> events.ChangeConfArgs:
+def _convert_changes(change: ConfChange | ConfChangeV2) -> events.ChangeConfArgs:
     v2 = change.as_v2()
     return events.ChangeConfArgs(
-        changes=tuple(events.Change(type=_CHANGES[single.type], node=_name(single.node_id)) for single in v2.changes),
+        changes=tuple(events.Change(type=_CHANGES[single.type], node=_format_id(single.node_id)) for single in v2.changes),
         transition=None if v2.transition is None else _TRANSITIONS[v2.transition],
     )

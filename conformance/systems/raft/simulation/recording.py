@@ -70,6 +70,6 @@ class Recording:
             return {guarantee.id: why for guarantee in properties.PROPERTIES if guarantee not in WITHOUT_LEADER}
         return self._checker.not_judged()
 
-    def counts(self) -> SimulationDetails:
+    def summarize(self) -> SimulationDetails:
         """Return the numbers of events and of elections won, and the highest applied index."""
         return SimulationDetails(events=self.events, elections=self.elections, commit=self.commit)

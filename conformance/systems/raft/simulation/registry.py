@@ -45,7 +45,7 @@ class Bug:
     off: Mapping[str, Any] = field(default_factory=dict)
 
 
-def switched_on(names: Iterable[str]) -> MemberBugs:
+def inject_bugs(names: Iterable[str]) -> MemberBugs:
     """Return the switches with these bugs turned on."""
     layers = {name: BUGS[name].layer for name in names}
     return MemberBugs(
@@ -54,114 +54,126 @@ def switched_on(names: Iterable[str]) -> MemberBugs:
     )
 
 
-def needed_options(names: Iterable[str]) -> dict[str, Any]:
+def collect_needed_options(names: Iterable[str]) -> dict[str, Any]:
     """Return the options that these bugs need to have any effect."""
     return {option: value for name in names for option, value in BUGS[name].options.items()}
 
 
-def _library(name: str, breaks: str, steps: Steps, **options: Any) -> Bug:
+def _define_library_bug(name: str, breaks: str, steps: Steps, **options: Any) -> Bug:
     bug = KNOWN_BUGS[name]
     return Bug(name, "library", bug.reference, bug.sentence, bug.kind, breaks, steps, options)
 
 
-def _application(name: str, breaks: str, steps: Steps, **options: Any) -> Bug:
+def _define_application_bug(name: str, breaks: str, steps: Steps, **options: Any) -> Bug:
     bug = APPLICATION_BUGS[name]
     return Bug(name, "application", bug.reference, bug.sentence, bug.kind, breaks, steps, options)
 
 
 _BUGS = (
-    _library("vote_erased_on_reset", "one_vote_per_term", elections.candidate_meets_winner_then_rival),
-    _library("vote_granted_twice", "one_vote_per_term", elections.two_candidates_ask_one_voter),
-    _library("vote_for_shorter_log", "vote_up_to_date", elections.candidate_with_a_shorter_log),
-    _library("election_without_joint_quorum", "election_quorum", elections.candidate_with_half_of_a_joint_quorum),
-    _library("learner_counted_as_voter", "commit_quorum", elections.learner_acknowledges),
-    _library("campaign_with_unapplied_conf_change", CAMPAIGN, elections.campaign_before_applying_a_v1_change, apply_ms=(1, 1)),
-    _library("second_change_admitted", "one_change_at_a_time", elections.two_removals_are_proposed_at_once),
-    _library("unapplied_check_ignores_v2", CAMPAIGN, elections.campaign_before_applying_a_v2_change, apply_ms=(1, 1)),
-    _library(
+    _define_library_bug("vote_erased_on_reset", "one_vote_per_term", elections.candidate_meets_winner_then_rival),
+    _define_library_bug("vote_granted_twice", "one_vote_per_term", elections.two_candidates_ask_one_voter),
+    _define_library_bug("vote_for_shorter_log", "vote_up_to_date", elections.candidate_with_a_shorter_log),
+    _define_library_bug("election_without_joint_quorum", "election_quorum", elections.candidate_with_half_of_a_joint_quorum),
+    _define_library_bug("learner_counted_as_voter", "commit_quorum", elections.learner_acknowledges),
+    _define_library_bug(
+        "campaign_with_unapplied_conf_change", CAMPAIGN, elections.campaign_before_applying_a_v1_change, apply_ms=(1, 1)
+    ),
+    _define_library_bug("second_change_admitted", "one_change_at_a_time", elections.two_removals_are_proposed_at_once),
+    _define_library_bug("unapplied_check_ignores_v2", CAMPAIGN, elections.campaign_before_applying_a_v2_change, apply_ms=(1, 1)),
+    _define_library_bug(
         "unapplied_check_skipped_for_transfer",
         CAMPAIGN,
         elections.transfer_before_applying,
         apply_ms=(1, 1),
         async_storage_writes=True,
     ),
-    _library("commit_older_term_by_counting", "commit_quorum", replication.older_term_is_on_a_majority, max_size_per_msg=1),
-    _library("commit_beyond_matched_prefix", "commit_quorum", replication.follower_holds_entries_of_a_lost_leader),
-    _library("truncate_without_conflict", "log_matching", replication.old_append_arrives_again),
-    _library(
+    _define_library_bug(
+        "commit_older_term_by_counting", "commit_quorum", replication.older_term_is_on_a_majority, max_size_per_msg=1
+    ),
+    _define_library_bug("commit_beyond_matched_prefix", "commit_quorum", replication.follower_holds_entries_of_a_lost_leader),
+    _define_library_bug("truncate_without_conflict", "log_matching", replication.old_append_arrives_again),
+    _define_library_bug(
         "compacted_prev_term_zero",
         "log_matching",
         replication.follower_needs_what_is_compacted,
         max_inflight_msgs=1,
         keep_entries=0,
     ),
-    _library(
+    _define_library_bug(
         "single_voter_commits_before_write",
         "commit_quorum",
         replication.single_voter_crashes_while_writing,
         apply_while_writing=True,
     ),
-    _library(
+    _define_library_bug(
         "pagination_skips_entries",
         "state_machine_safety",
         replication.follower_learns_of_several_commits_at_once,
         max_committed_size_per_ready=50,
     ),
-    _library(
+    _define_library_bug(
         "append_response_without_term", "state_machine_safety", storage.old_write_is_confirmed_late, async_storage_writes=True
     ),
-    _library("read_index_before_own_commit", READS, reads.new_leader_is_asked_at_once),
-    _library("read_index_context_reused", READS, reads.old_leader_gets_late_acknowledgements),
-    _library("joint_conf_state_lost", "config_change", storage.member_restarts_in_a_joint_membership, keep_entries=0),
-    _library("campaign_with_pending_snapshot", PANIC, storage.election_timeout_while_a_snapshot_is_stored, keep_entries=0),
-    _library(
+    _define_library_bug("read_index_before_own_commit", READS, reads.new_leader_is_asked_at_once),
+    _define_library_bug("read_index_context_reused", READS, reads.old_leader_gets_late_acknowledgements),
+    _define_library_bug("joint_conf_state_lost", "config_change", storage.member_restarts_in_a_joint_membership, keep_entries=0),
+    _define_library_bug(
+        "campaign_with_pending_snapshot", PANIC, storage.election_timeout_while_a_snapshot_is_stored, keep_entries=0
+    ),
+    _define_library_bug(
         "pre_vote_answered_with_own_term",
         LIVENESS,
         liveness.candidate_ahead_of_a_member_that_thinks_it_is_a_learner,
         pre_vote=True,
     ),
-    _library("lower_term_pre_vote_ignored", LIVENESS, liveness.pre_vote_is_rolled_out),
-    _library(
+    _define_library_bug("lower_term_pre_vote_ignored", LIVENESS, liveness.pre_vote_is_rolled_out),
+    _define_library_bug(
         "pre_candidate_keeps_leader", LIVENESS, liveness.leader_of_three_dies, pre_vote=True, check_quorum=True, election_tick=2
     ),
-    _library("pre_candidate_keeps_votes", LIVENESS, liveness.votes_split, pre_vote=True),
-    _library("stale_leader_unanswered", LIVENESS, liveness.cut_off_member_comes_back, check_quorum=True),
-    _library("learner_refuses_votes", LIVENESS, liveness.promoted_without_knowing),
-    _library("snapshot_that_demotes_refused", LIVENESS, liveness.voter_becomes_learner_by_snapshot, keep_entries=0),
-    _library("snapshot_check_ignores_outgoing", LIVENESS, liveness.outgoing_voter_needs_a_snapshot, keep_entries=0),
-    _library("auto_leave_only_by_proposer", LIVENESS, liveness.leader_of_a_joint_membership_dies, step_down_on_removal=True),
-    _library("auto_leave_repeated", PANIC, liveness.joint_membership_with_more_to_apply, max_committed_size_per_ready=1),
-    _library(
+    _define_library_bug("pre_candidate_keeps_votes", LIVENESS, liveness.votes_split, pre_vote=True),
+    _define_library_bug("stale_leader_unanswered", LIVENESS, liveness.cut_off_member_comes_back, check_quorum=True),
+    _define_library_bug("learner_refuses_votes", LIVENESS, liveness.promoted_without_knowing),
+    _define_library_bug("snapshot_that_demotes_refused", LIVENESS, liveness.voter_becomes_learner_by_snapshot, keep_entries=0),
+    _define_library_bug("snapshot_check_ignores_outgoing", LIVENESS, liveness.outgoing_voter_needs_a_snapshot, keep_entries=0),
+    _define_library_bug(
+        "auto_leave_only_by_proposer", LIVENESS, liveness.leader_of_a_joint_membership_dies, step_down_on_removal=True
+    ),
+    _define_library_bug(
+        "auto_leave_repeated", PANIC, liveness.joint_membership_with_more_to_apply, max_committed_size_per_ready=1
+    ),
+    _define_library_bug(
         "snapshot_ack_below_pending_ignored",
         LIVENESS,
         liveness.old_snapshot_arrives_instead,
         keep_entries=1,
         report_snapshots=False,
     ),
-    _library(
+    _define_library_bug(
         "inflight_bytes_leak", LIVENESS, liveness.windows_are_reset_again_and_again, max_inflight_bytes=100, max_size_per_msg=50
     ),
-    _library("uncommitted_size_leak", LIVENESS, liveness.many_payloads_are_committed, max_uncommitted_entries_size=100),
-    _library("read_index_dropped_before_own_commit", LIVENESS, liveness.read_before_the_first_commit),
-    _library("commit_not_checked_after_removal", LIVENESS, liveness.removal_makes_a_quorum),
-    _library("read_index_forwarded_with_term", LIVENESS, liveness.follower_is_asked_for_a_read),
-    _application("vote_not_stored", "durable_state", applications.vote_then_restart),
-    _application("hard_state_not_stored", "durable_state", applications.vote_then_restart),
-    _application("sent_before_written", "durable_state", applications.vote_before_write_then_restart),
-    _application("last_entries_lost_at_restart", "durable_state", applications.acknowledge_then_restart),
-    _application("restored_from_backup", "durable_state", applications.acknowledge_then_restart),
-    _application("empty_disk_at_restart", "durable_state", applications.acknowledge_then_restart),
-    _application(
+    _define_library_bug(
+        "uncommitted_size_leak", LIVENESS, liveness.many_payloads_are_committed, max_uncommitted_entries_size=100
+    ),
+    _define_library_bug("read_index_dropped_before_own_commit", LIVENESS, liveness.read_before_the_first_commit),
+    _define_library_bug("commit_not_checked_after_removal", LIVENESS, liveness.removal_makes_a_quorum),
+    _define_library_bug("read_index_forwarded_with_term", LIVENESS, liveness.follower_is_asked_for_a_read),
+    _define_application_bug("vote_not_stored", "durable_state", applications.vote_then_restart),
+    _define_application_bug("hard_state_not_stored", "durable_state", applications.vote_then_restart),
+    _define_application_bug("sent_before_written", "durable_state", applications.vote_before_write_then_restart),
+    _define_application_bug("last_entries_lost_at_restart", "durable_state", applications.acknowledge_then_restart),
+    _define_application_bug("restored_from_backup", "durable_state", applications.acknowledge_then_restart),
+    _define_application_bug("empty_disk_at_restart", "durable_state", applications.acknowledge_then_restart),
+    _define_application_bug(
         "snapshot_labelled_with_last_index",
         "state_machine_safety",
         applications.snapshot_is_taken_while_entries_wait,
         keep_entries=0,
     ),
-    _application("removal_not_applied", "config_change", applications.two_members_are_removed),
-    _application("conf_change_applied_when_proposed", "config_change", applications.leader_proposes_removal),
-    _application("bootstrapped_with_other_peers", "config_change", applications.cluster_starts),
-    _application("removed_id_used_again", "durable_state", liveness.removed_member_is_replaced),
-    _application(
+    _define_application_bug("removal_not_applied", "config_change", applications.two_members_are_removed),
+    _define_application_bug("conf_change_applied_when_proposed", "config_change", applications.leader_proposes_removal),
+    _define_application_bug("bootstrapped_with_other_peers", "config_change", applications.cluster_starts),
+    _define_application_bug("removed_id_used_again", "durable_state", liveness.removed_member_is_replaced),
+    _define_application_bug(
         "entries_applied_over_snapshot",
         PANIC,
         applications.snapshot_overtakes_entries,
@@ -169,8 +181,8 @@ _BUGS = (
         keep_entries=0,
         max_size_per_msg=1,
     ),
-    _application("read_served_locally", READS, applications.read_at_a_follower_that_lags),
-    _application("read_served_before_applied", READS, applications.read_at_a_follower_that_lags),
+    _define_application_bug("read_served_locally", READS, applications.read_at_a_follower_that_lags),
+    _define_application_bug("read_served_before_applied", READS, applications.read_at_a_follower_that_lags),
     Bug(
         "vote_request_before_write",
         "original",

@@ -13,7 +13,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
-from kubeproof.conformance.systems.raft.simulation.plan import Plan, plan_from
+from kubeproof.conformance.systems.raft.simulation.plan import Plan, read_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, Bug
 from kubeproof.conformance.systems.raft.simulation.simulate import run_into
 
@@ -24,11 +24,11 @@ def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object
     Raises InvalidInput if the trace cannot be reproduced.
     """
     if "schedule" in options:
-        return partial(_demonstrate, _scheduled(options))
-    return partial(_simulate, plan_from(options)) if "seed" in options else None
+        return partial(_demonstrate, _find_scheduled_bug(options))
+    return partial(_simulate, read_plan(options)) if "seed" in options else None
 
 
-def _scheduled(options: Mapping[str, object]) -> Bug:
+def _find_scheduled_bug(options: Mapping[str, object]) -> Bug:
     """Return the bug that the header's schedule demonstrates."""
     known = {bug.steps.__name__: bug for bug in BUGS.values() if options.get("bugs") == [bug.name]}
     schedule = options["schedule"]

@@ -13,15 +13,15 @@ from typing import Any
 
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, simulated
+from kubeproof.conformance.run.simulation import Outcome, run_simulation
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, recovery_failure
-from kubeproof.conformance.systems.raft.simulation.plan import Plan, plan_of, varied_plan
+from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
+from kubeproof.conformance.systems.raft.simulation.plan import Plan, build_plan, draw_plan
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.recording import Recording
-from kubeproof.conformance.systems.raft.simulation.registry import switched_on
+from kubeproof.conformance.systems.raft.simulation.registry import inject_bugs
 from kubeproof.conformance.systems.raft.trace.properties import ELECTION_SAFETY, PROPERTIES
 from kubeproof.impl.cluster.client import Client
 from kubeproof.impl.cluster.cluster import Cluster
@@ -51,18 +51,18 @@ def simulate(
     """
     if system != "raft":
         raise InvalidInput("SYSTEM", None, f"unknown system {system!r} (known: raft)")
-    plan = plan_of(nodes=nodes, seed=seed, events=events, faults=faults, bugs=bug, options=options or {}, liveness=liveness)
+    plan = build_plan(nodes=nodes, seed=seed, events=events, faults=faults, bugs=bug, options=options or {}, liveness=liveness)
     return run_plan(plan, limits or Limits(), out)
 
 
 def simulate_varied(seed: int, limits: Limits, events: int = VARIED_EVENTS) -> Result:
     """Simulate a cluster with all parameters drawn from the seed."""
-    return run_plan(varied_plan(seed, events), limits, None)
+    return run_plan(draw_plan(seed, events), limits, None)
 
 
 def run_plan(plan: Plan, limits: Limits, out: str | None) -> Result:
     """Run a plan and return its result. The trace is written to the path `out`, if one is given."""
-    return simulated("raft", SimulationDetails(seed=plan.seed, nodes=plan.nodes), partial(run_into, plan), out, limits)
+    return run_simulation("raft", SimulationDetails(seed=plan.seed, nodes=plan.nodes), partial(run_into, plan), out, limits)
 
 
 def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
@@ -71,7 +71,7 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
     recording = Recording("raft", plan.options(), limits, file)
     recorder = Recorder(world, recording.take, reads=plan.reads)
     network = Network(world, recorder.network)
-    cluster = Cluster(world, network, plan.settings, switched_on(plan.bugs), recorder)
+    cluster = Cluster(world, network, plan.settings, inject_bugs(plan.bugs), recorder)
     client = Client(cluster, plan.client_ms, reads=plan.reads)
     environment = Environment(cluster, network, plan.faults, plan.fault_ms)
 
@@ -90,25 +90,25 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
             recording.stop_at(None, world.stop)
             client.stop()
             environment.heal()
-            failure = recovery_failure(cluster, client, pass_timeout)
+            failure = find_recovery_failure(cluster, client, pass_timeout)
     except LimitReached as reached:
         limit = str(reached)
     violation = recording.violation
-    details = recording.counts() | SimulationDetails(delivered=network.delivered, environment=environment.happened)
+    details = recording.summarize() | SimulationDetails(delivered=network.delivered, environment=environment.happened)
     unchecked = recording.not_judged()
     if not plan.liveness or violation is not None:
         unchecked[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
     names = [*(guarantee.id for guarantee in PROPERTIES), LIVENESS]
     held = [name for name in names if name not in unchecked]
     if violation is not None:
-        details |= judged_as(held, [violation.property], unchecked)
+        details |= record_verdicts(held, [violation.property], unchecked)
         return Outcome(Verdict.VIOLATED, violation.property, violation.message, details, violation.details)
     if failure is not None:
-        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details | judged_as(held, [LIVENESS], unchecked))
+        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details | record_verdicts(held, [LIVENESS], unchecked))
     if limit is not None:
-        return Outcome(Verdict.UNKNOWN, None, limit, details | judged_as((), (), dict.fromkeys(names, limit)))
+        return Outcome(Verdict.UNKNOWN, None, limit, details | record_verdicts((), (), dict.fromkeys(names, limit)))
     remark = "" if recording.elections else unchecked[ELECTION_SAFETY.id]
-    return Outcome(Verdict.HOLDS, None, remark, details | judged_as(held, (), unchecked))
+    return Outcome(Verdict.HOLDS, None, remark, details | record_verdicts(held, (), unchecked))
 
 
 def _bootstrap(cluster: Cluster, plan: Plan) -> None:

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.raft.trace.guards import (
     READ_IS_APPLIED,
     Guard,
 )
-from kubeproof.conformance.systems.raft.trace.ledger import AskedRead
+from kubeproof.conformance.systems.raft.trace.ledger import PendingRead
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, READS_ARE_LINEARIZABLE, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyArgs
@@ -28,11 +28,11 @@ def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
     if not index:
         raise Violation(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first", "args.index", "at least 1", index)
     if index > node.commit:
-        raise safety.applied_too_early(node, index)
+        raise safety.explain_early_apply(node, index)
     if node.applied is not None and index not in (node.applied + 1, max(node.applied, node.snapshot_index) + 1):
-        raise safety.applied_out_of_order(node, index, {node.applied, max(node.applied, node.snapshot_index)})
+        raise safety.explain_apply_out_of_order(node, index, {node.applied, max(node.applied, node.snapshot_index)})
     own = safety.require_own_entry(node, index, entry.term, entry.payload)
-    if own.last_change() == index and index not in node.applied_changes:
+    if own.find_last_change() == index and index not in node.applied_changes:
         reason = "it passes over a membership change that it should apply"
         expected = f"the change of entry {index} applied"
         got = f"that of entry {max(node.applied_changes)}"
@@ -41,7 +41,7 @@ def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
     safety.note_applied(cluster, node, index)
 
 
-def answer_read(cluster: Cluster, node: Node, read: str, index: int) -> None:
+def check_served_read(cluster: Cluster, node: Node, read: str, index: int) -> None:
     """Check a read that is served from the state as of `index`."""
     request = safety.take_read(cluster, read)
     if node.applied is not None and index > max(node.applied, node.snapshot_index):
@@ -50,10 +50,10 @@ def answer_read(cluster: Cluster, node: Node, read: str, index: int) -> None:
         guard = READ_IS_APPLIED if index > node.commit else None
         raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", expected, index, guard=guard)
     if index < request.least:
-        raise safety.stale_read(node, read, request, index, _broken_by_answer(cluster, node, request))
+        raise safety.explain_stale_read(node, read, request, index, _find_broken_guard(cluster, node, request))
 
 
-def _broken_by_answer(cluster: Cluster, node: Node, request: AskedRead) -> Guard | None:
+def _find_broken_guard(cluster: Cluster, node: Node, request: PendingRead) -> Guard | None:
     """Return the specification's guard that a stale read breaks, if that is certain.
 
     Either the node has no read index and is no leader, or it is a leader that has committed nothing in its own term.
@@ -62,6 +62,6 @@ def _broken_by_answer(cluster: Cluster, node: Node, request: AskedRead) -> Guard
         return None
     if request.leads != node.term or node.role != "StateLeader":
         return None if request.leads or cluster.may_know_read_index(request) else READ_IS_ANSWERED
-    if node.log.at(node.commit).last_term() in (None, node.term):
+    if node.log.take_prefix(node.commit).get_last_term() in (None, node.term):
         return None
     return COMMITTED_IN_OWN_TERM_ALONE if node.voters == (node.id,) and not node.outgoing else COMMITTED_IN_OWN_TERM

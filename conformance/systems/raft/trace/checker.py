@@ -15,10 +15,16 @@ from typing import Any
 from kubeproof.conformance.systems.raft.trace import application, elections, membership, messages, replication, safety, starts
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
-from kubeproof.conformance.systems.raft.trace.lacking import lacking_in
+from kubeproof.conformance.systems.raft.trace.lacking import find_unchecked_properties
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import PROPERTIES, Property
-from kubeproof.conformance.systems.raft.trace.shown_state import catch_up, check, compare, compare_configuration, told
+from kubeproof.conformance.systems.raft.trace.shown_state import (
+    catch_up,
+    check,
+    compare,
+    compare_configuration,
+    get_required_field,
+)
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
 Handler = Callable[[Cluster, Node, Any], None]
@@ -50,7 +56,7 @@ class RaftChecker:
 
     def not_judged(self) -> dict[str, str]:
         """Return the ids of the other properties, each with what the trace lacks to check it."""
-        return lacking_in(self._cluster, tells_panics=self._tells_panics)
+        return find_unchecked_properties(self._cluster, tells_panics=self._tells_panics)
 
     def take(self, line: int, event: events.Event) -> None:
         """Check the next event, which is on `line`. After it raises Violation or CannotBeJudged, the checker is unusable."""
@@ -63,8 +69,8 @@ class RaftChecker:
             if handler is not None:
                 node = cluster.nodes.get(event.actor)
                 if node is None or not node.up:
-                    raise not_started(event.actor)
-                if cluster.alternatives and event.actor in cluster.alternatives and kind not in _OF_CLIENTS:
+                    raise explain_not_started(event.actor)
+                if cluster.alternatives and event.actor in cluster.alternatives and kind not in _CLIENT_EVENTS:
                     _take_ambiguous(cluster, node, handler, event)
                 else:
                     handler(cluster, node, event)
@@ -78,7 +84,7 @@ class RaftChecker:
             raise
 
 
-def not_started(actor: str) -> CannotBeJudged:
+def explain_not_started(actor: str) -> CannotBeJudged:
     """Return the error for an event of a node that is not running."""
     return CannotBeJudged(
         f"actor: expected a start of node {actor} before this event; the trace must begin with the cluster's first start"
@@ -113,34 +119,34 @@ def _become_follower(cluster: Cluster, node: Node, event: events.BecomeFollower)
         starts.load_stored_state(cluster, node, event.state)
         return
     catch_up(cluster, node, event)
-    elections.become_follower(node, told(event.state, "term", "become_follower"))
+    elections.become_follower(node, get_required_field(event.state, "term", "become_follower"))
     compare(cluster, node, event.state)
     message = node.pending
     node.pending = None
     if message is not None and message.term == node.term:
-        replication.take_from_leader(cluster, node, message)
+        replication.apply_leader_message(cluster, node, message)
 
 
 def _become_pre_candidate(cluster: Cluster, node: Node, event: events.BecomePreCandidate) -> None:
-    _before_becoming(cluster, node, event)
+    _prepare_transition(cluster, node, event)
     elections.become_pre_candidate(node)
     compare(cluster, node, event.state)
 
 
 def _become_candidate(cluster: Cluster, node: Node, event: events.BecomeCandidate) -> None:
-    _before_becoming(cluster, node, event)
+    _prepare_transition(cluster, node, event)
     cluster.has_campaign = True
     elections.become_candidate(cluster, node, None if event.state is None else event.state.term)
     compare(cluster, node, event.state)
 
 
 def _become_leader(cluster: Cluster, node: Node, event: events.BecomeLeader) -> None:
-    _before_becoming(cluster, node, event)
+    _prepare_transition(cluster, node, event)
     elections.become_leader(cluster, node)
     compare(cluster, node, event.state)
 
 
-def _before_becoming(cluster: Cluster, node: Node, event: events.Event) -> None:
+def _prepare_transition(cluster: Cluster, node: Node, event: events.Event) -> None:
     node.pending = None
     catch_up(cluster, node, event)
     compare_configuration(cluster, node, event.state)
@@ -170,14 +176,14 @@ def _check_announcement(cluster: Cluster, node: Node, event: events.Replicate | 
 
 
 def _commit(cluster: Cluster, node: Node, event: events.Commit) -> None:
-    _before_becoming(cluster, node, event)
-    replication.evaluate_commit(cluster, node, told(event.state, "commit", "commit"))
+    _prepare_transition(cluster, node, event)
+    replication.evaluate_commit(cluster, node, get_required_field(event.state, "commit", "commit"))
     compare(cluster, node, event.state)
 
 
-def _ready(cluster: Cluster, node: Node, event: events.Ready) -> None:
+def _handle_ready(cluster: Cluster, node: Node, event: events.Ready) -> None:
     check(cluster, node, event)
-    node.storage.ready(node.term, node.vote, node.log)
+    node.storage.record_ready(node.term, node.vote, node.log)
 
 
 def _apply_conf_change(cluster: Cluster, node: Node, event: events.ApplyConfChange) -> None:
@@ -186,7 +192,7 @@ def _apply_conf_change(cluster: Cluster, node: Node, event: events.ApplyConfChan
         membership.start_with(cluster, node, event)
         return
     if membership.is_bootstrapping(node, event):
-        membership.begin_bootstrap(cluster, node, event)
+        membership.start_bootstrap(cluster, node, event)
         compare(cluster, node, event.state)
         membership.bootstrap(cluster, node, event)
         return
@@ -218,12 +224,12 @@ def _apply(cluster: Cluster, node: Node, event: events.Apply) -> None:
     application.apply_entry(cluster, node, event.args)
 
 
-def _read_request(cluster: Cluster, node: Node, event: events.ReadRequest) -> None:
-    safety.ask_read(cluster, node, event.args.id)
+def _handle_read_request(cluster: Cluster, node: Node, event: events.ReadRequest) -> None:
+    safety.request_read(cluster, node, event.args.id)
 
 
-def _read_served(cluster: Cluster, node: Node, event: events.ReadServed) -> None:
-    application.answer_read(cluster, node, event.args.id, event.args.index)
+def _handle_read_served(cluster: Cluster, node: Node, event: events.ReadServed) -> None:
+    application.check_served_read(cluster, node, event.args.id, event.args.index)
 
 
 def _crash(_cluster: Cluster, node: Node, _event: events.Crash) -> None:
@@ -231,14 +237,14 @@ def _crash(_cluster: Cluster, node: Node, _event: events.Crash) -> None:
 
 
 def _panic(_cluster: Cluster, node: Node, event: events.Panic) -> None:
-    raise safety.panic(node, event.args.reason)
+    raise safety.explain_panic(node, event.args.reason)
 
 
 # By the type of the event. A start has no node yet, and the network's events are not checked.
 _HANDLERS: Mapping[type, Handler] = {
     events.Send: _send,
     events.Receive: _receive,
-    events.Ready: _ready,
+    events.Ready: _handle_ready,
     events.Commit: _commit,
     events.Replicate: _replicate,
     events.ChangeConf: _change_conf,
@@ -249,9 +255,9 @@ _HANDLERS: Mapping[type, Handler] = {
     events.BecomeLeader: _become_leader,
     events.Crash: _crash,
     events.Apply: _apply,
-    events.ReadRequest: _read_request,
-    events.ReadServed: _read_served,
+    events.ReadRequest: _handle_read_request,
+    events.ReadServed: _handle_read_served,
     events.Panic: _panic,
 }
 # These say nothing of the node's log.
-_OF_CLIENTS = frozenset({events.ReadRequest, events.ReadServed})
+_CLIENT_EVENTS = frozenset({events.ReadRequest, events.ReadServed})

@@ -7,7 +7,7 @@ the checker reads and updates this one object.
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.raft.trace.ledger import AskedRead, Ledger
+from kubeproof.conformance.systems.raft.trace.ledger import Ledger, PendingRead
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.trace.sent_messages import SentMessages
@@ -35,7 +35,7 @@ class Cluster(Ledger):
         # What has happened at all, which tells the properties that could have been violated.
         self.has_campaign = self.has_delivery = self.has_restart = self.has_proposed_change = False
 
-    def may_know_read_index(self, request: AskedRead) -> bool:
+    def may_know_read_index(self, request: PendingRead) -> bool:
         """Return whether the node has become leader since the read request, or a leader has sent it a read index."""
         was_elected = any(reign.leader == request.node and reign.line > request.line for reign in self.reigns.values())
         return was_elected or any(

@@ -54,15 +54,15 @@ def become_leader(cluster: Cluster, node: Node) -> None:
     if node.role != "StateCandidate":
         reason = "it becomes leader without an election"
         raise Violation(ELECTION_QUORUM, node.id, reason, "state.role", "StateCandidate", node.role, guard=IS_CANDIDATE)
-    if broken_guard := node.lacks(node.votes, VOTES):
+    if broken_guard := node.find_missing_quorum(node.votes, VOTES):
         votes = [Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()]
-        raise safety.too_few_votes(node, Membership(node.voters, node.outgoing), tuple(node.votes), votes, broken_guard)
-    safety.begin_reign(cluster, node)
+        raise safety.explain_too_few_votes(node, Membership(node.voters, node.outgoing), tuple(node.votes), votes, broken_guard)
+    safety.start_leadership(cluster, node)
 
 
 def send_vote_request(cluster: Cluster, node: Node, message: Message) -> None:
     """Check that a candidate's request states the last entry of its own log."""
-    last_term = node.log.last_term()
+    last_term = node.log.get_last_term()
     if last_term is None:
         cluster.assumptions += 1
         node.log.segment.learn_term(node.log.last, message.log_term)
@@ -90,12 +90,12 @@ def send_vote(cluster: Cluster, node: Node, message: Message) -> None:
         was_requested = any((candidate, term) == (message.to, message.term) for candidate, term, _, _ in cluster.vote_requests)
         guard = None if was_requested else VOTE_REQUESTED
         raise Violation(MESSAGE_ORIGIN, node.id, reason, "message.to", expected, message.to, guard=guard)
-    if node.log.last_term() is None:
+    if node.log.get_last_term() is None:
         # entries from before the trace: their last term is at most that of whoever is granted a vote
         cluster.assumptions += 1
     elif not safety.is_up_to_date(request.log_term, request.index, node.log):
         evidence = Evidence(node.handling_line, f"node {node.id} receives the request of node {message.to}")
-        raise safety.behind(node, request.log_term, request.index, evidence)
+        raise safety.explain_outdated_candidate(node, request.log_term, request.index, evidence)
     node.vote = message.to
     node.vote_line = cluster.line
 

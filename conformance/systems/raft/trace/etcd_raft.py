@@ -99,7 +99,7 @@ class Record(Struct, gc=False):
     ts: Any = None
 
 
-_PLAIN: dict[str, Callable[..., events.Event]] = {
+_EVENTS_WITHOUT_ARGUMENTS: dict[str, Callable[..., events.Event]] = {
     "InitState": events.Start,
     "BecomeFollower": events.BecomeFollower,
     "BecomeCandidate": events.BecomeCandidate,
@@ -144,28 +144,28 @@ class EtcdRaftReader:
         """Yield batches as (first line number, events), with None for each line that has no event."""
         for block in self._blocks:
             for first, records in self._records.decode(block):
-                yield from self._events(first, records)
+                yield from self._convert_batch(first, records)
 
-    def _events(self, first: int, records: list[Record | None]) -> Iterator[tuple[int, list[events.Event | None]]]:
+    def _convert_batch(self, first: int, records: list[Record | None]) -> Iterator[tuple[int, list[events.Event | None]]]:
         """Convert the records from line `first` on. Those before a malformed line are yielded before its error is raised."""
         converted: list[events.Event | None] = []
         try:
             for number, record in enumerate(records, first):
-                converted.append(self._event(record, number))
+                converted.append(self._convert_record(record, number))
         except InvalidInput:
             yield first, converted
             raise
         yield first, converted
 
-    def _event(self, record: Record | None, line: int) -> events.Event | None:
+    def _convert_record(self, record: Record | None, line: int) -> events.Event | None:
         if record is None or record.tag != "trace":
             return None
         if record.event is None:
             raise InvalidInput(self._path, line, "event: expected an object in a line with the tag trace")
         self.times.add(line, record.ts)
         try:
-            return _converted(record.event)
-        except _NotOfThisFormat as error:
+            return _convert_event(record.event)
+        except _MalformedEvent as error:
             raise InvalidInput(self._path, line, str(error)) from error
 
 
@@ -198,52 +198,54 @@ def _is_other_record(line: bytes) -> bool:
 _any_json = JSONDecoder()
 
 
-class _NotOfThisFormat(Exception):
+class _MalformedEvent(Exception):
     """Raised when an event lacks a field that its kind needs, or has a value that the library never writes."""
 
 
-def _converted(event: TracingEvent) -> events.Event:
-    actor = _known_id(event.nid, "event.nid")
+def _convert_event(event: TracingEvent) -> events.Event:
+    actor = _parse_nonzero_id(event.nid, "event.nid")
     name = event.name
     incoming, outgoing = event.conf
     state = events.State(
         term=event.state.term,
-        vote=_id(event.state.vote, "event.state.vote"),
+        vote=_parse_id(event.state.vote, "event.state.vote"),
         commit=event.state.commit,
         role=event.role,
         last_index=event.log,
-        voters=_voters(incoming, "event.conf") if incoming else (),
-        voters_outgoing=_voters(outgoing, "event.conf") if outgoing else (),
+        voters=_parse_voters(incoming, "event.conf") if incoming else (),
+        voters_outgoing=_parse_voters(outgoing, "event.conf") if outgoing else (),
     )
-    plain = _PLAIN.get(name)
+    plain = _EVENTS_WITHOUT_ARGUMENTS.get(name)
     if plain is not None:
         return plain(actor=actor, state=state)
     if name == "ChangeConf" or name == "ApplyConfChange":
         change = None if event.prop is None else event.prop.cc
         if change is None:
-            raise _NotOfThisFormat(f"event.prop.cc: expected an object in an event {name}")
+            raise _MalformedEvent(f"event.prop.cc: expected an object in an event {name}")
         if name == "ApplyConfChange":
             return events.ApplyConfChange(
-                actor=actor, state=state, args=events.ApplyConfChangeArgs(voters=_voters(change.newconf, "event.prop.cc.newconf"))
+                actor=actor,
+                state=state,
+                args=events.ApplyConfChangeArgs(voters=_parse_voters(change.newconf, "event.prop.cc.newconf")),
             )
-        changes = tuple([_change(single) for single in change.changes])
+        changes = tuple([_convert_change(single) for single in change.changes])
         return events.ChangeConf(actor=actor, state=state, args=events.ChangeConfArgs(changes=changes))
     if event.msg is None:
-        raise _NotOfThisFormat(f"event.msg: expected an object in an event {name}")
+        raise _MalformedEvent(f"event.msg: expected an object in an event {name}")
     kind = _EXCHANGES.get((name, event.msg.type))
     if kind is None:
         expected = " or ".join(_MESSAGES[name.removeprefix("Send").removeprefix("Receive")])
-        raise _NotOfThisFormat(f"event.msg.type: expected {expected} in an event {name}, got {event.msg.type}")
-    return kind(actor=actor, state=state, message=_message(event.msg))
+        raise _MalformedEvent(f"event.msg.type: expected {expected} in an event {name}, got {event.msg.type}")
+    return kind(actor=actor, state=state, message=_convert_message(event.msg))
 
 
-def _message(message: Message) -> events.Message:
+def _convert_message(message: Message) -> events.Message:
     """Convert a message. For a snapshot, etcd puts its index into `entries`, and omits `index` and `log_term`."""
     is_snapshot = message.type == "MsgSnap"
     return events.Message(
         type=message.type,
-        from_=_known_id(message.from_, "event.msg.from"),
-        to=_known_id(message.to, "event.msg.to"),
+        from_=_parse_nonzero_id(message.from_, "event.msg.from"),
+        to=_parse_nonzero_id(message.to, "event.msg.to"),
         term=message.term,
         log_term=message.log_term,
         index=message.index,
@@ -255,34 +257,34 @@ def _message(message: Message) -> events.Message:
     )
 
 
-def _change(change: Change) -> events.Change:
-    return events.Change(type=_CHANGES[change.action], node=_id(change.nid, "event.prop.cc.changes"))
+def _convert_change(change: Change) -> events.Change:
+    return events.Change(type=_CHANGES[change.action], node=_parse_id(change.nid, "event.prop.cc.changes"))
 
 
 @lru_cache(maxsize=1 << 12)
-def _id(text: str, field: str) -> str:
+def _parse_id(text: str, field: str) -> str:
     """Validate an id, which is a uint64 without leading zeros. Return "" for "0", which means none."""
     if not (text.isascii() and text.isdigit() and len(text) <= 20 and str(int(text)) == text and int(text) < 1 << 64):
-        raise _NotOfThisFormat(f"{field}: expected the id of a node as decimal text, got {text[:30]!r}")
+        raise _MalformedEvent(f"{field}: expected the id of a node as decimal text, got {text[:30]!r}")
     return "" if text == "0" else text
 
 
 @lru_cache(maxsize=1 << 12)
-def _known_id(text: str, field: str) -> str:
-    if not _id(text, field):
-        raise _NotOfThisFormat(f'{field}: expected the id of a node, got "0"')
+def _parse_nonzero_id(text: str, field: str) -> str:
+    if not _parse_id(text, field):
+        raise _MalformedEvent(f'{field}: expected the id of a node, got "0"')
     return text
 
 
-def _voters(ids: tuple[str, ...], field: str) -> tuple[str, ...]:
+def _parse_voters(ids: tuple[str, ...], field: str) -> tuple[str, ...]:
     """Validate a list of voters. Every event repeats it, so the result is cached unless the list is unusually long."""
-    return _usual_voters(ids, field) if len(ids) < 20 else _all_known(ids, field)
+    return _validate_ids_cached(ids, field) if len(ids) < 20 else _validate_ids(ids, field)
 
 
-def _all_known(ids: tuple[str, ...], field: str) -> tuple[str, ...]:
+def _validate_ids(ids: tuple[str, ...], field: str) -> tuple[str, ...]:
     for id_ in ids:
-        _known_id(id_, field)
+        _parse_nonzero_id(id_, field)
     return ids
 
 
-_usual_voters = lru_cache(maxsize=1 << 8)(_all_known)
+_validate_ids_cached = lru_cache(maxsize=1 << 8)(_validate_ids)

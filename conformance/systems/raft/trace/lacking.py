@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.raft.trace import properties
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 
 
-def lacking_in(cluster: Cluster, *, tells_panics: bool) -> dict[str, str]:
+def find_unchecked_properties(cluster: Cluster, *, tells_panics: bool) -> dict[str, str]:
     """Return the ids of the properties that the events so far could not have violated, each with what is missing."""
     sent = {kind for kind, _, _ in cluster.last_sent}
     has_ready = any(node.storage.readys for node in cluster.nodes.values())

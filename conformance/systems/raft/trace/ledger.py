@@ -10,7 +10,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right, insort
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, empty_log, new_tuple
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, create_empty_log, new_tuple
 from kubeproof.conformance.systems.raft.trace.node import Replica, Voters
 from kubeproof.conformance.systems.raft.trace.properties import LEADER_COMPLETENESS, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
@@ -23,7 +23,7 @@ class Membership(NamedTuple):
     outgoing: Voters
 
 
-class Reign:
+class Leadership:
     """A node's leadership in a term: `elected` is its log when it won, `log` what it has become since."""
 
     __slots__ = ("elected", "leader", "line", "log", "term")
@@ -34,7 +34,7 @@ class Reign:
         self.elected = self.log = log
         self.line = line
 
-    def evidence(self) -> Evidence:
+    def cite_election(self) -> Evidence:
         """Return the line of the election, as evidence."""
         return Evidence(self.line, f"node {self.leader} becomes leader of term {self.term}, last index {self.elected.last}")
 
@@ -48,7 +48,7 @@ class CommittedIn(NamedTuple):
     node: str
 
 
-class AskedRead(NamedTuple):
+class PendingRead(NamedTuple):
     """A read that was requested at `node`, which then was leader of the term `leads`, if any.
 
     It must observe the entries up to `least`, the highest index that was applied anywhere by then.
@@ -67,11 +67,11 @@ class Ledger:
     def __init__(self) -> None:
         self.line = 0
         self.assumptions = 0
-        self.reigns: dict[int, Reign] = {}
+        self.reigns: dict[int, Leadership] = {}
         self._terms: list[int] = []
         # Votes that count, because they were received or stored: by term and voter, the candidate and where it is shown.
         self.votes: dict[tuple[int, str], tuple[str, Evidence]] = {}
-        self.empty = empty_log()
+        self.empty = create_empty_log()
         self.committed = self.empty
         # Ascending, by term and by index.
         self._committed_in: list[CommittedIn] = []
@@ -81,26 +81,26 @@ class Ledger:
         # Highest applied index anywhere, and what it was when each read was requested.
         self.applied = Evidence(0, "")
         self.applied_index = 0
-        self.reads: dict[str, AskedRead] = {}
+        self.reads: dict[str, PendingRead] = {}
         self.reads_answered = 0
 
     # ---- logs from before the trace
 
-    def stored_before(self, node: str, index: int) -> Log:
+    def resolve_initial_snapshot(self, node: str, index: int) -> Log:
         """Return the log of a node that first starts from a snapshot of `index`. It is assumed to match the other nodes'."""
         if index == 0:
             return self.empty
         self.assumptions += 1
         if index <= self.committed.last:
-            return self.committed.at(index)
+            return self.committed.take_prefix(index)
         if self.reigns or self.committed.segment not in (self.empty.segment, self._origin):
             reason = "a node starts from a snapshot of entries that were never committed"
             raise Violation(STATE_MACHINE_SAFETY, node, reason, "state.commit", f"at most {self.committed.last}", index)
         self._committed_in = [CommittedIn(0, index, self.line, "before the trace")]
-        self.committed = self.origin(index)
+        self.committed = self.build_initial_log(index)
         return self.committed
 
-    def origin(self, index: int) -> Log:
+    def build_initial_log(self, index: int) -> Log:
         """Return a log of `index` entries from before the trace, which are the same on every node that has them."""
         if self._origin is None:
             self._origin = Segment(self.empty.segment, 1, None)
@@ -109,18 +109,18 @@ class Ledger:
 
     # ---- leaders
 
-    def add_reign(self, reign: Reign) -> None:
+    def add_leadership(self, reign: Leadership) -> None:
         """Record that a node has become leader."""
         if reign.term not in self.reigns:
             insort(self._terms, reign.term)
         self.reigns[reign.term] = reign
 
-    def elected(self, term: int) -> Evidence | None:
+    def cite_election(self, term: int) -> Evidence | None:
         """Return the line on which the leader of a term was elected, as evidence."""
         reign = self.reigns.get(term)
-        return None if reign is None else reign.evidence()
+        return None if reign is None else reign.cite_election()
 
-    def leader_log(self, term: int) -> Log:
+    def get_leader_log(self, term: int) -> Log:
         """Return the log of the leader of a term."""
         reign = self.reigns.get(term)
         if reign is None:
@@ -131,7 +131,7 @@ class Ledger:
 
     # ---- commitment
 
-    def committed_before(self, term: int) -> CommittedIn | None:
+    def find_commit_before(self, term: int) -> CommittedIn | None:
         """Return the highest commit of any earlier term."""
         at = bisect_left(self._committed_in, (term,))
         return self._committed_in[at - 1] if at else None
@@ -140,19 +140,19 @@ class Ledger:
         """Return whether a leader in the trace has committed an entry. Those of the bootstrap are committed without one."""
         return any(commit.term in self.reigns for commit in self._committed_in)
 
-    def last_committed(self) -> Evidence | None:
+    def cite_last_commit(self) -> Evidence | None:
         """Return the line on which the last entry was committed, as evidence."""
-        return _commit_evidence(self._committed_in[-1]) if self._committed_in else None
+        return _cite_commit(self._committed_in[-1]) if self._committed_in else None
 
     def commit(self, node: Replica, index: int, term: int, field: str = "state.commit") -> None:
         """Record that a node treats its entries up to `index` as committed in `term`, and check that against the history."""
-        log = node.log if index == node.log.last else node.log.at(index)
+        log = node.log if index == node.log.last else node.log.take_prefix(index)
         if index <= self.committed.last:
-            if self.committed.at(index) != log:
-                raise self._different_entries(node, log, field)
+            if self.committed.take_prefix(index) != log:
+                raise self._explain_different_entries(node, log, field)
             return
         if log.segment is not self.committed.segment and not log.has_prefix(self.committed):
-            raise self._different_entries(node, log, field)
+            raise self._explain_different_entries(node, log, field)
         self.committed = log
         by = new_tuple(CommittedIn, (term, index, self.line, node.id))
         # The usual case: the same term commits further, and there is no later leader whose log must be checked.
@@ -165,21 +165,21 @@ class Ledger:
         del self._committed_in[bisect_left(self._committed_in, (term,)) :]
         self._committed_in.append(by)
 
-    def require_completeness(self, reign: Reign, committed: Log, by: CommittedIn) -> None:
+    def require_completeness(self, reign: Leadership, committed: Log, by: CommittedIn) -> None:
         """Require that a leader was elected with all entries that were committed in an earlier term."""
         if not reign.elected.has_prefix(committed):
             reason = f"the leader of term {reign.term} lacks an entry that was committed in term {by.term}"
             got = f"other entries, or last index {reign.elected.last}"
-            evidence = (reign.evidence(), _commit_evidence(by))
-            expected = f"entry {committed.last} of term {committed.last_term()}"
+            evidence = (reign.cite_election(), _cite_commit(by))
+            expected = f"entry {committed.last} of term {committed.get_last_term()}"
             raise Violation(LEADER_COMPLETENESS, reign.leader, reason, "log", expected, got, evidence)
 
-    def _different_entries(self, node: Replica, log: Log, field: str) -> Violation:
+    def _explain_different_entries(self, node: Replica, log: Log, field: str) -> Violation:
         index = min(log.last, self.committed.last)
-        expected, got = (f"entry {index} of term {side.at(index).last_term()}" for side in (self.committed, log))
+        expected, got = (f"entry {index} of term {side.take_prefix(index).get_last_term()}" for side in (self.committed, log))
         reason = "it takes entries for committed that differ from those committed elsewhere"
-        return Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.last_committed(),))
+        return Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.cite_last_commit(),))
 
 
-def _commit_evidence(by: CommittedIn) -> Evidence:
+def _cite_commit(by: CommittedIn) -> Evidence:
     return Evidence(by.line, f"node {by.node} commits up to index {by.index} in term {by.term}")

@@ -53,14 +53,14 @@ class Segment:
         # A change whose index the trace omits is recorded at the first possible index. This maps that to the last possible one.
         self.latest_places: dict[int, int] = {}
         self._change_indexes: list[int] = []
-        self._change_before = 0 if parent is None else parent.last_change(start - 1)
+        self._change_before = 0 if parent is None else parent.find_last_change(start - 1)
         self._payloads: list[str] = []
         self._first_payload = start
         # Payloads outside of the dense list. In a log from before the trace, only the last of very many may be known.
         self._later_payloads: dict[int, str] = {}
         self._terms: dict[int, int] = {}
         self.depth: int = 0 if parent is None else parent.depth + 1
-        self.jump: Segment = _ancestor_to_jump_to(self, parent)
+        self.jump: Segment = _choose_jump_target(self, parent)
 
     def note_change(self, index: int, change: Change, latest: int | None = None) -> None:
         """Record that the entry at `index` is a membership change or, with `latest`, that one of those up to there is."""
@@ -70,17 +70,17 @@ class Segment:
             insort(self._change_indexes, index)
         self.changes[index] = change
 
-    def last_change(self, index: int) -> int:
+    def find_last_change(self, index: int) -> int:
         """Return the index of the last membership change at or before `index`, or 0."""
         position = bisect_right(self._change_indexes, index)
         return self._change_indexes[position - 1] if position else self._change_before
 
-    def payload(self, index: int) -> str | None:
+    def get_payload(self, index: int) -> str | None:
         """Return the payload of an entry of this segment, if it is known."""
         at = index - self._first_payload
         return self._payloads[at] if 0 <= at < len(self._payloads) else self._later_payloads.get(index)
 
-    def fits(self, index: int, payload: str | None) -> bool:
+    def match_payload(self, index: int, payload: str | None) -> bool:
         """Return whether the entry at `index` can have this payload. If its payload was unknown, record this one."""
         if payload is None:
             return True
@@ -109,7 +109,7 @@ class Segment:
         while self._change_indexes and self._change_indexes[-1] > last:
             del self.changes[self._change_indexes.pop()]
 
-    def term_at(self, index: int) -> int | None:
+    def get_term(self, index: int) -> int | None:
         """Return the term of an entry of this segment, if it is known."""
         return self._terms.get(index) if self.term is None else self.term
 
@@ -119,7 +119,7 @@ class Segment:
             self._terms[index] = term
 
 
-def _ancestor_to_jump_to(segment: Segment, parent: Segment | None) -> Segment:
+def _choose_jump_target(segment: Segment, parent: Segment | None) -> Segment:
     """Choose Myers' jump pointer: combine the parent's next two jumps if they are equally long, else go to the parent."""
     if parent is None:
         return segment
@@ -133,7 +133,7 @@ class Log(NamedTuple):
     segment: Segment
     last: int
 
-    def at(self, index: int) -> Log:
+    def take_prefix(self, index: int) -> Log:
         """Return the first `index` entries of this log, which must have at least that many."""
         segment = self.segment
         while index < segment.start:
@@ -142,37 +142,37 @@ class Log(NamedTuple):
 
     def has_prefix(self, other: Log) -> bool:
         """Return whether `other` is this log or a prefix of it."""
-        return other.last <= self.last and self.at(other.last) == other
+        return other.last <= self.last and self.take_prefix(other.last) == other
 
-    def last_term(self) -> int | None:
+    def get_last_term(self) -> int | None:
         """Return the term of the last entry: 0 for the empty log, and None if it is not known."""
-        return self.segment.term_at(self.last)
+        return self.segment.get_term(self.last)
 
-    def last_change(self) -> int:
+    def find_last_change(self) -> int:
         """Return the index of the last membership change in this log, or 0."""
-        return self.segment.last_change(self.last)
+        return self.segment.find_last_change(self.last)
 
     def has_for_certain(self, index: int) -> bool:
         """Return whether the change recorded at `index` is in this log, whichever of its possible indexes it really has."""
-        segment = self.at(index).segment
+        segment = self.take_prefix(index).segment
         latest = segment.latest_places.get(index, index)
-        return latest == index or (latest <= self.last and self.at(latest).segment is segment)
+        return latest == index or (latest <= self.last and self.take_prefix(latest).segment is segment)
 
-    def last_certain_change(self) -> int:
+    def find_last_certain_change(self) -> int:
         """Return the index of the last membership change that is certainly in this log, or 0."""
-        last = self.last_change()
+        last = self.find_last_change()
         while last and not self.has_for_certain(last):
-            last = self.at(last - 1).last_change()
+            last = self.take_prefix(last - 1).find_last_change()
         return last
 
-    def changes_after(self, index: int) -> list[tuple[int, Change]]:
+    def list_changes_after(self, index: int) -> list[tuple[int, Change]]:
         """Return the membership changes after `index` with their indexes, in ascending order."""
         found = []
         log = self
-        while (last := log.last_change()) > index:
-            log = log.at(last)
+        while (last := log.find_last_change()) > index:
+            log = log.take_prefix(last)
             found.append((last, log.segment.changes[last]))
-            log = log.at(last - 1)
+            log = log.take_prefix(last - 1)
         return found[::-1]
 
     def append(self, term: int, payload: str | None = None) -> Log:
@@ -182,30 +182,30 @@ class Log(NamedTuple):
         if segment.term == term:
             if index > segment.last:
                 segment.last = index
-                segment.fits(index, payload)
+                segment.match_payload(index, payload)
                 return new_tuple(Log, (segment, index))
-            if segment.fits(index, payload):
+            if segment.match_payload(index, payload):
                 return new_tuple(Log, (segment, index))
         siblings = segment.children.setdefault((index, term), [])
         for child in siblings:
-            if child.fits(index, payload):
+            if child.match_payload(index, payload):
                 return Log(child, index)
         child = Segment(segment, index, term)
         child.last = index
-        child.fits(index, payload)
+        child.match_payload(index, payload)
         siblings.append(child)
         return Log(child, index)
 
 
-def empty_log() -> Log:
+def create_empty_log() -> Log:
     """Create the root of a new trie. Its term is 0, which etcd uses for the entry before the first."""
     return Log(Segment(None, 0, 0), 0)
 
 
-def common_prefix(one: Log, other: Log) -> int:
+def measure_common_prefix(one: Log, other: Log) -> int:
     """Return the index of the last entry that two logs share."""
     while one.segment is not other.segment:
         if one.segment.start < other.segment.start:
             one, other = other, one
-        one = one.at(one.segment.start - 1)
+        one = one.take_prefix(one.segment.start - 1)
     return min(one.last, other.last)

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.guards import (
 )
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Change
-from kubeproof.conformance.systems.raft.trace.node import Node, Voters, shown
+from kubeproof.conformance.systems.raft.trace.node import Node, Voters, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, DURABLE_STATE, ONE_CHANGE_AT_A_TIME
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
@@ -35,7 +35,7 @@ _MOST_POSSIBLE_MEMBERSHIPS = 1 << 10
 _MOST_PEERS = 10_000
 
 
-def same(one: Voters, other: Voters) -> bool:
+def are_same_voters(one: Voters, other: Voters) -> bool:
     """Return whether two lists name the same voters, in any order."""
     return one == other or (len(one) == len(other) and set(one) == set(other))
 
@@ -43,7 +43,7 @@ def same(one: Voters, other: Voters) -> bool:
 def require_ids(voters: Voters) -> None:
     """Reject a list of voters with a repeated or empty id, which no recorder writes."""
     if len(set(voters)) != len(voters) or "" in voters:
-        raise CannotBeJudged(f"args.voters: expected ids that do not repeat, got {shown(voters)}")
+        raise CannotBeJudged(f"args.voters: expected ids that do not repeat, got {format_voters(voters)}")
 
 
 # ---- applying
@@ -55,15 +55,15 @@ def apply_change(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     An application may reject a change, in which case the voters stay the same.
     """
     voters = event.args.voters
-    next_changes = list(_next_changes(node))
+    next_changes = list(_find_next_changes(node))
     fitting = [
         (index, change)
         for index, change in next_changes
-        if same(voters, changed(node.voters, change)) or same(voters, node.voters)
+        if are_same_voters(voters, apply_to_voters(node.voters, change)) or are_same_voters(voters, node.voters)
     ]
     if not fitting:
-        raise _unexpected(node, voters, next_changes)
-    options = [(index, outgoing) for index, _ in fitting for outgoing in _outgoing_after(node.voters, node.outgoing)]
+        raise _explain_unexpected_change(node, voters, next_changes)
+    options = [(index, outgoing) for index, _ in fitting for outgoing in _list_possible_outgoing(node.voters, node.outgoing)]
     _enter(cluster, node, event, options)
 
 
@@ -76,12 +76,12 @@ def _enter(cluster: Cluster, node: Node, event: ApplyConfChange, options: list[t
         settle_outgoing(cluster, node, event.args.voters_outgoing)
 
 
-def _next_changes(node: Node) -> Iterator[tuple[int, Change]]:
+def _find_next_changes(node: Node) -> Iterator[tuple[int, Change]]:
     """Yield the next committed change after each position that the node may have applied last."""
-    committed = node.log.at(node.commit)
+    committed = node.log.take_prefix(node.commit)
     if len(node.applied_changes) == 1:
         if not node.unapplied:
-            node.unapplied.extend(committed.changes_after(node.applied_changes[0]))
+            node.unapplied.extend(committed.list_changes_after(node.applied_changes[0]))
         if not node.unapplied:
             return
         if committed.has_for_certain(node.unapplied[0][0]):
@@ -89,13 +89,13 @@ def _next_changes(node: Node) -> Iterator[tuple[int, Change]]:
             return
     node.unapplied.clear()
     for applied in node.applied_changes:
-        for position, change in committed.changes_after(applied):
+        for position, change in committed.list_changes_after(applied):
             yield position, change
             if committed.has_for_certain(position):
                 break
 
 
-def changed(voters: Voters, change: Change) -> Voters:
+def apply_to_voters(voters: Voters, change: Change) -> Voters:
     """Return the voters after a change."""
     members = dict.fromkeys(voters)
     for kind, member in change:
@@ -108,22 +108,29 @@ def changed(voters: Voters, change: Change) -> Voters:
     return tuple(members)
 
 
-def _outgoing_after(voters: Voters, outgoing: Voters) -> tuple[Voters, ...]:
+def _list_possible_outgoing(voters: Voters, outgoing: Voters) -> tuple[Voters, ...]:
     """Return the possible outgoing halves after a change. Its entry does not tell if it enters or leaves joint consensus."""
     return ((), outgoing or voters)
 
 
-def _unexpected(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -> Violation:
+def _explain_unexpected_change(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -> Violation:
     if changes:
         index, change = changes[0]
         reason = f"it applies another change than the next committed one, entry {index}"
-        return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", shown(changed(node.voters, change)), shown(voters))
-    later = node.log.changes_after(node.applied_changes[0])
+        return Violation(
+            CONFIG_CHANGE,
+            node.id,
+            reason,
+            "args.voters",
+            format_voters(apply_to_voters(node.voters, change)),
+            format_voters(voters),
+        )
+    later = node.log.list_changes_after(node.applied_changes[0])
     where = f"the next one is entry {later[0][0]}, beyond commit index {node.commit}" if later else "its log has no further one"
     reason = f"it applies a membership change that no committed entry gives ({where})"
-    expected = f"no change of {shown(node.voters)}"
-    got = shown(voters)
-    guard = APPLIES_COMMITTED if later and same(voters, changed(node.voters, later[0][1])) else None
+    expected = f"no change of {format_voters(node.voters)}"
+    got = format_voters(voters)
+    guard = APPLIES_COMMITTED if later and are_same_voters(voters, apply_to_voters(node.voters, later[0][1])) else None
     return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, got, guard=guard)
 
 
@@ -131,11 +138,11 @@ def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
     """Check the outgoing half that the event after a change reveals. It must be the same on every node that applies it."""
     options = node.outgoing_options
     node.outgoing_options = ()
-    positions = tuple(dict.fromkeys(position for position, option in options if same(outgoing, option)))
+    positions = tuple(dict.fromkeys(position for position, option in options if are_same_voters(outgoing, option)))
     if not positions:
-        expected = " or ".join(shown(node.voters, option) for option in dict.fromkeys(option for _, option in options))
+        expected = " or ".join(format_voters(node.voters, option) for option in dict.fromkeys(option for _, option in options))
         reason = "it is in a joint configuration that no committed change gives"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, shown(node.voters, outgoing))
+        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, format_voters(node.voters, outgoing))
     node.outgoing = outgoing
     node.applied_changes = positions
     # The entries of the bootstrap are exempt, since all its peers take effect together.
@@ -144,42 +151,42 @@ def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
 
 
 def _require_agreement(cluster: Cluster, node: Node) -> None:
-    entry = node.log.at(node.applied_changes[0])
-    own = _membership(node.voters, node.outgoing)
+    entry = node.log.take_prefix(node.applied_changes[0])
+    own = _build_membership(node.voters, node.outgoing)
     known = cluster.memberships.setdefault(entry, own)
     if known != own:
         reason = f"the change at index {entry.last} has another effect than elsewhere"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", shown(*known), shown(*own))
+        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", format_voters(*known), format_voters(*own))
 
 
-def _membership(voters: Voters, outgoing: Voters) -> Membership:
+def _build_membership(voters: Voters, outgoing: Voters) -> Membership:
     return Membership(tuple(sorted(voters)), tuple(sorted(outgoing)))
 
 
-def _possible(cluster: Cluster, node: Node, position: int) -> list[Membership]:
+def _list_possible_memberships(cluster: Cluster, node: Node, position: int) -> list[Membership]:
     """Return the possible memberships after the change at `position` in the node's log. Position 0 is before the first change.
 
     There are several if the node that applied the committed change stopped before another event revealed the outgoing half.
     """
     # Go back to the last change whose result is known, and then apply the later ones in every possible way.
     unknown: list[Change] = []
-    while (known := cluster.memberships.get(log := node.log.at(position) if position else cluster.empty)) is None:
+    while (known := cluster.memberships.get(log := node.log.take_prefix(position) if position else cluster.empty)) is None:
         if not position or not cluster.committed.has_prefix(log):
             return []
         unknown.append(log.segment.changes[position])
-        position = node.log.at(position - 1).last_change()
+        position = node.log.take_prefix(position - 1).find_last_change()
     possible = [known]
     for change in reversed(unknown):
-        possible = list(dict.fromkeys(after for before in possible for after in _after(before, change)))
+        possible = list(dict.fromkeys(after for before in possible for after in _generate_outcomes(before, change)))
         if len(possible) > _MOST_POSSIBLE_MEMBERSHIPS:
             raise CannotBeJudged("args: expected that earlier events show the effect of most changes before this start")
     return possible
 
 
-def _after(before: Membership, change: Change) -> Iterator[Membership]:
-    voters = changed(before.voters, change)
-    for outgoing in _outgoing_after(*before):
-        yield _membership(voters, outgoing)
+def _generate_outcomes(before: Membership, change: Change) -> Iterator[Membership]:
+    voters = apply_to_voters(before.voters, change)
+    for outgoing in _list_possible_outgoing(*before):
+        yield _build_membership(voters, outgoing)
     yield before  # rejected
 
 
@@ -188,16 +195,16 @@ def _after(before: Membership, change: Change) -> Iterator[Membership]:
 
 def restore(node: Node) -> None:
     """Clear the membership of a node that has restored a snapshot. `apply_snapshot` then sets the new one."""
-    node.applied_changes = (node.log.last_change(),)
+    node.applied_changes = (node.log.find_last_change(),)
     node.unapplied.clear()
     node.voters = node.outgoing = ()
 
 
 def apply_snapshot(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     """Check and set the membership of the snapshot that was just restored."""
-    base = node.log.last_certain_change()
-    positions = [base, *(index for index, _ in node.log.changes_after(base))]
-    _enter(cluster, node, event, _stored(cluster, node, event.args.voters, positions))
+    base = node.log.find_last_certain_change()
+    positions = [base, *(index for index, _ in node.log.list_changes_after(base))]
+    _enter(cluster, node, event, _match_stored_membership(cluster, node, event.args.voters, positions))
 
 
 def is_bootstrapping(node: Node, event: ApplyConfChange) -> bool:
@@ -212,7 +219,7 @@ def is_bootstrapping(node: Node, event: ApplyConfChange) -> bool:
     return state.last_index == state.commit != 0
 
 
-def begin_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
+def start_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     """Give a node of a new cluster its initial log: the same committed entries on every node, which add one peer each."""
     if node.peers_to_add or event.state is None or event.state.last_index is None:
         return
@@ -238,12 +245,14 @@ def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     expected = cluster.peers[at : at + 1] if at < len(cluster.peers) else added[:1]
     if added != expected or len(voters) != at + 1:
         reason = "it starts with another list of peers than the others"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "args.voters", shown((*node.voters, *expected)), shown(voters))
+        raise Violation(
+            CONFIG_CHANGE, node.id, reason, "args.voters", format_voters((*node.voters, *expected)), format_voters(voters)
+        )
     if at == len(cluster.peers):
         cluster.peers += added
-    entry = node.log.at(at + 1)
+    entry = node.log.take_prefix(at + 1)
     entry.segment.note_change(at + 1, (("ConfChangeAddNode", added[0]),))
-    cluster.memberships.setdefault(entry, _membership(voters, ()))
+    cluster.memberships.setdefault(entry, _build_membership(voters, ()))
     node.voters = voters
     node.peers_to_add -= 1
 
@@ -253,30 +262,30 @@ def start_with(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     voters = event.args.voters
     if not voters and node.commit == 0:
         return
-    base = node.log.at(node.commit).last_certain_change()
+    base = node.log.take_prefix(node.commit).find_last_certain_change()
     if not base and cluster.empty not in cluster.memberships:
         # the first node that starts from a snapshot shows what the others must have, too
         cluster.assumptions += 1
-        cluster.memberships[cluster.empty] = _membership(voters, event.args.voters_outgoing or ())
-    positions = [base, *(index for index, _ in node.log.changes_after(base))]
-    _enter(cluster, node, event, _stored(cluster, node, voters, positions))
+        cluster.memberships[cluster.empty] = _build_membership(voters, event.args.voters_outgoing or ())
+    positions = [base, *(index for index, _ in node.log.list_changes_after(base))]
+    _enter(cluster, node, event, _match_stored_membership(cluster, node, voters, positions))
 
 
-def _stored(cluster: Cluster, node: Node, voters: Voters, positions: list[int]) -> list[tuple[int, Voters]]:
+def _match_stored_membership(cluster: Cluster, node: Node, voters: Voters, positions: list[int]) -> list[tuple[int, Voters]]:
     """Return those of the log positions that can have these voters, each with its outgoing half."""
-    possible = [(position, members) for position in positions for members in _possible(cluster, node, position)]
+    possible = [(position, members) for position in positions for members in _list_possible_memberships(cluster, node, position)]
     if not possible and len(positions) == 1:
         cluster.assumptions += 1
         return [(positions[0], ())]
-    fitting = [(position, members.outgoing) for position, members in possible if same(voters, members.voters)]
-    if same(voters, tuple(cluster.peers)):
+    fitting = [(position, members.outgoing) for position, members in possible if are_same_voters(voters, members.voters)]
+    if are_same_voters(voters, tuple(cluster.peers)):
         # a bootstrap sets all peers at once, so a snapshot of its first entries has them all, too
         fitting += [(position, ()) for position in positions if 0 < position < len(cluster.peers)]
     if not fitting:
-        expected = " or ".join(shown(*members) for _, members in possible)
+        expected = " or ".join(format_voters(*members) for _, members in possible)
         reason = "it starts with a membership that no committed change gives"
         guard = RESTART_IS_COMMITTED if node.starting and node.storage.begun else None
-        raise Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, shown(voters), guard=guard)
+        raise Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, format_voters(voters), guard=guard)
     return fitting
 
 
@@ -292,9 +301,14 @@ def require_may_campaign(node: Node) -> None:
     if node.id not in node.voters and node.id not in node.outgoing:
         reason = "it campaigns without being a voter"
         raise Violation(
-            CONFIG_CHANGE, node.id, reason, "state.voters", f"node {node.id} among them", shown(node.voters, node.outgoing)
+            CONFIG_CHANGE,
+            node.id,
+            reason,
+            "state.voters",
+            f"node {node.id} among them",
+            format_voters(node.voters, node.outgoing),
         )
-    last = node.log.at(node.commit).last_certain_change()
+    last = node.log.take_prefix(node.commit).find_last_certain_change()
     if last > max(node.applied_changes):
         reason = "it campaigns with a committed membership change that it has not applied"
         expected = f"entry {last} applied"
@@ -302,7 +316,7 @@ def require_may_campaign(node: Node) -> None:
         raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got, guard=NO_UNAPPLIED_CHANGE)
 
 
-def proposed(change: ChangeConfArgs) -> ProposalGuards:
+def classify_proposal(change: ChangeConfArgs) -> ProposalGuards:
     """Return the guards for this kind of proposal (etcd confchange.go, EnterJoint and LeaveJoint)."""
     if len(change.changes) > 1 or change.transition not in (None, "ConfChangeTransitionAuto"):
         return PROPOSES_JOINT
@@ -313,7 +327,7 @@ def require_one_at_a_time(cluster: Cluster, node: Node, guard: Guard) -> None:
     """Require that a leader accepts a change only after applying all in its log, if that validation is known to be on."""
     if not cluster.changes_one_at_a_time or not node.applied_changes:
         return
-    last = node.log.last_change()
+    last = node.log.find_last_change()
     if last > max(node.applied_changes):
         reason = "it takes a membership change while another one is not applied"
         expected = f"entry {last} applied first"

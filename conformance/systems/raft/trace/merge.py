@@ -13,7 +13,7 @@ from heapq import heappop, heappush
 from math import inf, isnan
 from typing import NamedTuple
 
-from kubeproof.conformance.run.format import Incomplete, Opened, Recording
+from kubeproof.conformance.run.format import Incomplete, OpenedTrace, Recording
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.trace.checker import RaftChecker
 from kubeproof.conformance.systems.raft.trace.etcd_raft import EtcdRaftReader
@@ -25,10 +25,10 @@ from kubeproof.conformance.systems.raft.trace.violation import Violation
 EVENTS_IN_BLOCK = 512
 
 
-def merged(recordings: Sequence[Recording]) -> Opened:
+def open_merged(recordings: Sequence[Recording]) -> OpenedTrace:
     """Return a reader of the merged traces, and a checker for it. The files are read when the first event is needed."""
     traces = _Traces([(path, EtcdRaftReader(path, blocks)) for path, blocks in recordings])
-    return Opened(traces, RaftChecker(review=partial(_review, [reader.times for _, reader in traces.files])), traces.place)
+    return OpenedTrace(traces, RaftChecker(review=partial(_review, [reader.times for _, reader in traces.files])), traces.locate)
 
 
 def _review(times: Sequence[Times], violation: Violation) -> None:
@@ -43,24 +43,24 @@ class _Traces:
         self.files = files
         self._order: list[tuple[int, int]] = []
 
-    def place(self, number: int) -> tuple[str, int]:
+    def locate(self, number: int) -> tuple[str, int]:
         """Return the file and line of an event."""
         file, line = self._order[number - 1]
         return self.files[file][0], line
 
     def blocks(self) -> Iterator[tuple[int, list[Event]]]:
         """Yield the merged events in batches, each with the number of its first event."""
-        logged: list[Logged] = []
+        logged: list[LoggedEvent] = []
         truncations = []
         for file, (path, reader) in enumerate(self.files):
             try:
-                logged.extend(_logged(file, reader))
+                logged.extend(_read_events(file, reader))
             except Incomplete as end:
                 truncations.append(f"{path}: {end}")
         block: list[Event] = []
         missing = None
         try:
-            for record in in_order(logged):
+            for record in order_causally(logged):
                 self._order.append((record.file, record.line))
                 block.append(record.event)
                 if len(block) == EVENTS_IN_BLOCK:
@@ -78,7 +78,7 @@ class _Traces:
 # ---- order
 
 
-class Logged(NamedTuple):
+class LoggedEvent(NamedTuple):
     """An event, and when and where it was logged. Without a time, the order of files and lines decides."""
 
     time: float
@@ -90,7 +90,7 @@ class Logged(NamedTuple):
 class EndsTooEarly(Exception):
     """A node receives a message that is not in the trace of its sender, which has ended by then."""
 
-    def __init__(self, at: Logged, message: Message) -> None:
+    def __init__(self, at: LoggedEvent, message: Message) -> None:
         super().__init__(
             f"message.from: node {message.to} receives a {message.type} from node {message.from_}, whose events end before; "
             "expected files that were all copied after the last event"
@@ -98,33 +98,33 @@ class EndsTooEarly(Exception):
         self.at = at
 
 
-def _logged(file: int, reader: EtcdRaftReader) -> Iterator[Logged]:
+def _read_events(file: int, reader: EtcdRaftReader) -> Iterator[LoggedEvent]:
     count = 0
     for first, block in reader.blocks():
         for line, event in enumerate(block, first):
             if event is not None:
                 time = reader.times[count]
-                yield Logged(-inf if isnan(time) else time, file, line, event)
+                yield LoggedEvent(-inf if isnan(time) else time, file, line, event)
                 count += 1
 
 
-def in_order(logged: Sequence[Logged]) -> Iterator[Logged]:
+def order_causally(logged: Sequence[LoggedEvent]) -> Iterator[LoggedEvent]:
     """Yield the events by time, but each send before its receive.
 
     Where that is impossible, the receive is yielded anyway, for the checker to reject. Raises EndsTooEarly if the sender's file
     seems to be cut off.
     """
-    rest = {node: iter(events) for node, events in _by_node(logged).items()}
-    all_sends = Counter(_identity(record.event.message) for record in logged if isinstance(record.event, Send))
+    rest = {node: iter(events) for node, events in _group_by_node(logged).items()}
+    all_sends = Counter(_identify(record.event.message) for record in logged if isinstance(record.event, Send))
     unmatched_by_sender = Counter(
         record.event.message.from_
         for record in logged
-        if isinstance(record.event, Receive) and _identity(record.event.message) not in all_sends
+        if isinstance(record.event, Receive) and _identify(record.event.message) not in all_sends
     )
     sent: set[object] = set()
     ended: set[str] = set()
-    ready: list[Logged] = []
-    waiting: dict[object, list[Logged]] = defaultdict(list)
+    ready: list[LoggedEvent] = []
+    waiting: dict[object, list[LoggedEvent]] = defaultdict(list)
     for events in rest.values():
         heappush(ready, next(events))
     while ready or waiting:
@@ -135,11 +135,11 @@ def in_order(logged: Sequence[Logged]) -> Iterator[Logged]:
             ready.sort(key=lambda record: record[:3])
         record = heappop(ready)
         if isinstance(record.event, Send):
-            identity = _identity(record.event.message)
+            identity = _identify(record.event.message)
             sent.add(identity)
             for receiver in waiting.pop(identity, ()):
                 heappush(ready, receiver)
-        elif isinstance(record.event, Receive) and (identity := _identity(record.event.message)) not in sent:
+        elif isinstance(record.event, Receive) and (identity := _identify(record.event.message)) not in sent:
             if all_sends[identity]:
                 waiting[identity].append(record)
                 continue
@@ -154,10 +154,10 @@ def in_order(logged: Sequence[Logged]) -> Iterator[Logged]:
             heappush(ready, following)
 
 
-def _by_node(logged: Sequence[Logged]) -> dict[str, list[Logged]]:
+def _group_by_node(logged: Sequence[LoggedEvent]) -> dict[str, list[LoggedEvent]]:
     """Return the events of each node by time. At equal times, the file that starts earlier comes first."""
     file_starts: dict[int, float] = {}
-    nodes: dict[str, list[Logged]] = defaultdict(list)
+    nodes: dict[str, list[LoggedEvent]] = defaultdict(list)
     for record in logged:
         file_starts.setdefault(record.file, record.time)
         nodes[record.event.actor].append(record)
@@ -166,6 +166,6 @@ def _by_node(logged: Sequence[Logged]) -> dict[str, list[Logged]]:
     return nodes
 
 
-def _identity(message: Message) -> object:
+def _identify(message: Message) -> object:
     """Return the key that matches a receive with its send. A snapshot may be recreated in between, so it has a looser one."""
     return (message.from_, message.to, message.term) if message.type == "MsgSnap" else fingerprint(message)

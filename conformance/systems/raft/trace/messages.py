@@ -79,7 +79,7 @@ def receive(cluster: Cluster, node: Node, message: Message) -> None:
         raise Violation(MESSAGE_ORIGIN, node.id, reason, "message.to", node.id, message.to, guard=IS_ADDRESSED.get(kind))
     ready = cluster.sent.get(fingerprint(message))
     if ready is None and not replication.is_newer_snapshot(cluster, message):
-        raise _never_sent(cluster, node, message)
+        raise _explain_never_sent(cluster, node, message)
     if ready is not None and kind in _PROMISES:
         _confirm(cluster, message, ready)
         if kind == "MsgVoteResp":
@@ -88,7 +88,7 @@ def receive(cluster: Cluster, node: Node, message: Message) -> None:
             replication.receive_append_response(cluster, node, message)
     elif kind in _FROM_LEADER and message.term >= node.term:
         if message.term == node.term and node.role == "StateFollower":
-            replication.take_from_leader(cluster, node, message)
+            replication.apply_leader_message(cluster, node, message)
         else:
             node.pending = message
 
@@ -100,10 +100,10 @@ def _confirm(cluster: Cluster, response: Message, ready: int) -> None:
     for other in cluster.alternatives.get(node.id, ()):
         other.storage.confirm(ready, cluster.line)
     if restart is not None:
-        raise _promise_broken(node, restart, None if response.reject else WAS_WRITTEN.get(response.type))
+        raise _explain_broken_promise(node, restart, None if response.reject else WAS_WRITTEN.get(response.type))
 
 
-def _promise_broken(node: Node, restart: Restart, guard: Guard | None) -> Violation:
+def _explain_broken_promise(node: Node, restart: Restart, guard: Guard | None) -> Violation:
     reason = f"node {node.id} sent this response before a restart, which lost what the response acknowledges"
     evidence = (Evidence(restart.line, f"node {node.id} has restarted without it"),)
     expected = "no response before its write"
@@ -111,24 +111,24 @@ def _promise_broken(node: Node, restart: Restart, guard: Guard | None) -> Violat
     return Violation(DURABLE_STATE, node.id, reason, "message", expected, got, evidence, guard)
 
 
-def _never_sent(cluster: Cluster, node: Node, message: Message) -> Violation:
+def _explain_never_sent(cluster: Cluster, node: Node, message: Message) -> Violation:
     if message.from_ not in cluster.nodes:
         raise CannotBeJudged(
             f"message.from: node {node.id} receives a {message.type} from node {message.from_}, which has no event before; "
             "expected the events of all nodes, in order (kubeproof check --merge joins the files of several nodes)"
         )
     reason = f"it receives a {message.type} from node {message.from_} that was not sent before"
-    guard = _unsent(cluster, message)
+    guard = _find_unsent_guard(cluster, message)
     if (last := cluster.last_sent.get((message.type, message.from_, message.to))) is None:
         expected = "nothing, none of this kind was sent"
-        return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _fields(message), guard=guard)
+        return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), guard=guard)
     line, sent = last
-    expected = f"a message that was sent; the last was {_fields(sent)}"
-    evidence = (Evidence(line, f"node {message.from_} sends {_fields(sent)} to node {message.to}"),)
-    return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _fields(message), evidence, guard)
+    expected = f"a message that was sent; the last was {_describe_message(sent)}"
+    evidence = (Evidence(line, f"node {message.from_} sends {_describe_message(sent)} to node {message.to}"),)
+    return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), evidence, guard)
 
 
-def _unsent(cluster: Cluster, message: Message) -> Guard | None:
+def _find_unsent_guard(cluster: Cluster, message: Message) -> Guard | None:
     """Return the guard that an unsent message breaks. The specification accepts a vote request that went to any node."""
     if message.type != "MsgVote":
         return WAS_SENT.get(message.type)
@@ -136,7 +136,7 @@ def _unsent(cluster: Cluster, message: Message) -> Guard | None:
     return None if requested else VOTE_REQUESTED
 
 
-def _fields(message: Message) -> str:
+def _describe_message(message: Message) -> str:
     """Describe a message by its fields, without those that are 0."""
     count = len(message.entries) if message.entry_count is None else message.entry_count
     fields = {

@@ -74,13 +74,13 @@ class Replica:
         self.votes = {}
         self.matched = {}
 
-    def last_vote(self) -> Evidence | None:
+    def cite_last_vote(self) -> Evidence | None:
         """Return the line on which the node cast its current vote, as evidence."""
         return (
             Evidence(self.vote_line, f"node {self.id} votes for node {self.vote} in term {self.term}") if self.vote_line else None
         )
 
-    def lacks(self, members: Container[str], guards: QuorumGuards) -> Guard | None:
+    def find_missing_quorum(self, members: Container[str], guards: QuorumGuards) -> Guard | None:
         """Return the guard that fails, unless the members are a majority of both halves of the node's configuration."""
         if not is_majority(self.voters, members):
             return guards.incoming if self.outgoing else guards.simple
@@ -145,7 +145,7 @@ class Node(Replica):
         return other
 
 
-def shown(voters: Voters, outgoing: Voters = ()) -> str:
+def format_voters(voters: Voters, outgoing: Voters = ()) -> str:
     """Format a configuration like `(1 2 3)`, or `(1 2 4)&&(1 2 3)` if it is joint."""
     return f"({' '.join(voters)})" + (f"&&({' '.join(outgoing)})" if outgoing else "")
 

@@ -60,7 +60,7 @@ def announce(cluster: Ledger, node: Replica, index: int | None, payload: str | N
 
 def announce_change(cluster: Cluster, node: Node, change: ChangeConfArgs) -> None:
     """Record that a leader is about to append a membership change, which it may still drop as too large."""
-    guards = membership.proposed(change)
+    guards = membership.classify_proposal(change)
     safety.require_leader(cluster, node, "announces a membership change", guards.is_leader)
     membership.require_one_at_a_time(cluster, node, guards.none_pending)
     node.announced_changes.append(tuple((single.type, single.node) for single in change.changes))
@@ -108,13 +108,13 @@ def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
 def send_append(cluster: Cluster, node: Node, message: Message) -> None:
     """Check that an append's previous entry, entries and commit index agree with the leader's own state."""
     safety.require_leader(cluster, node, "sends an append", LEADER_SENDS_APPEND)
-    last = last_index(message)
+    last = compute_last_index(message)
     if last > node.log.last:
         reason = "it sends entries that it does not have"
         guard = APPEND_HAS_ENTRIES if last > message.index else APPEND_HAS_PREVIOUS
         raise Violation(LOG_MATCHING, node.id, reason, "message.entries", f"up to {node.log.last}", last, guard=guard)
-    previous = node.log.at(message.index)
-    term = previous.last_term()
+    previous = node.log.take_prefix(message.index)
+    term = previous.get_last_term()
     if term is None:
         cluster.assumptions += 1
         previous.segment.learn_term(message.index, message.log_term)
@@ -129,7 +129,7 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
         raise Violation(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, guard=APPEND_TELLS_COMMIT)
 
 
-def last_index(message: Message) -> int:
+def compute_last_index(message: Message) -> int:
     """Return the index of an append's last entry, or its previous index if it is empty."""
     return message.index + (len(message.entries) if message.entry_count is None else message.entry_count)
 
@@ -137,10 +137,10 @@ def last_index(message: Message) -> int:
 def require_own_entries(node: Replica, log: Log, message: Message) -> None:
     """Require that the entries of an append are those of the sender's log."""
     for index, entry in enumerate(message.entries, message.index + 1):
-        own = log.at(index)
-        if own.last_term() not in (None, entry.term) or not own.segment.fits(index, entry.payload):
+        own = log.take_prefix(index)
+        if own.get_last_term() not in (None, entry.term) or not own.segment.match_payload(index, entry.payload):
             reason = "it sends an entry that differs from its own"
-            expected = f"{own.last_term()}/{own.segment.payload(index)}"
+            expected = f"{own.get_last_term()}/{own.segment.get_payload(index)}"
             field = f"message.entries, index {index}"
             got = f"{entry.term}/{entry.payload}"
             raise Violation(LOG_MATCHING, node.id, reason, field, expected, got, guard=APPEND_HAS_ENTRIES)
@@ -184,26 +184,26 @@ def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
 # ---- what a follower does with it
 
 
-def take_from_leader(cluster: Cluster, node: Node, message: Message) -> None:
+def apply_leader_message(cluster: Cluster, node: Node, message: Message) -> None:
     """Apply a leader's message to a follower of its term."""
     if message.type == "MsgApp":
         _take_append(cluster, node, message)
     elif message.type == "MsgHeartbeat":
         _learn_commit(cluster, node, message, message.commit)
     elif message.snapshot is not None:
-        log = cluster.leader_log(message.term)
-        node.offered = log.at(message.snapshot.index) if message.snapshot.index <= log.last else None
+        log = cluster.get_leader_log(message.term)
+        node.offered = log.take_prefix(message.snapshot.index) if message.snapshot.index <= log.last else None
 
 
 def _take_append(cluster: Cluster, node: Node, message: Message) -> None:
     """Accept the entries if the logs match before them. They replace any of the follower's that conflict."""
     if message.index < node.commit:
         return
-    log = cluster.leader_log(message.term)
-    last = last_index(message)
-    if last > log.last or message.index > node.log.last or node.log.at(message.index) != log.at(message.index):
+    log = cluster.get_leader_log(message.term)
+    last = compute_last_index(message)
+    if last > log.last or message.index > node.log.last or node.log.take_prefix(message.index) != log.take_prefix(message.index):
         return
-    sent = log.at(last)
+    sent = log.take_prefix(last)
     if not node.log.has_prefix(sent):
         node.log = sent
     _learn_commit(cluster, node, message, min(message.commit, last))
@@ -215,39 +215,39 @@ def _learn_commit(cluster: Cluster, node: Node, message: Message, index: int) ->
         node.commit = index
 
 
-def broken_by_log(cluster: Cluster, node: Node, last: int) -> Guard | None:
+def find_guard_broken_by_log(cluster: Cluster, node: Node, last: int) -> Guard | None:
     """Return the guard that a follower breaks by reporting the last index `last` after the current append."""
-    message = _append_at_hand(node)
-    if message is None or last_index(message) != last:
+    message = _get_current_append(node)
+    if message is None or compute_last_index(message) != last:
         return None
     if not _has_previous(node, message):
         return PREVIOUS_MATCHES
-    sent = cluster.leader_log(message.term)
-    return CONFLICT if last <= sent.last and node.log.has_prefix(sent.at(last)) else None
+    sent = cluster.get_leader_log(message.term)
+    return CONFLICT if last <= sent.last and node.log.has_prefix(sent.take_prefix(last)) else None
 
 
-def broken_by_commit(node: Node, commit: int) -> Guard | None:
+def find_guard_broken_by_commit(node: Node, commit: int) -> Guard | None:
     """Return the guard that a follower breaks by reporting a higher commit index than the current message allows."""
     heartbeat = node.handling
     if heartbeat is not None and heartbeat.type == "MsgHeartbeat" and heartbeat.term == node.term:
         return LEARNS_WHAT_HEARTBEAT_TELLS if commit > heartbeat.commit else None
-    message = _append_at_hand(node)
+    message = _get_current_append(node)
     if message is None:
         return None
     if not _has_previous(node, message):
         return LEARNS_WHAT_MATCHES
     if commit > message.commit:
         return LEARNS_WHAT_APPEND_TELLS
-    return LEARNS_WITHIN_APPEND if commit > last_index(message) else None
+    return LEARNS_WITHIN_APPEND if commit > compute_last_index(message) else None
 
 
-def _append_at_hand(node: Node) -> Message | None:
+def _get_current_append(node: Node) -> Message | None:
     message = node.handling
     return message if message is not None and message.type == "MsgApp" and message.term == node.term else None
 
 
 def _has_previous(node: Node, message: Message) -> bool:
-    return message.index <= node.log.last and node.log.at(message.index).last_term() in (None, message.log_term)
+    return message.index <= node.log.last and node.log.take_prefix(message.index).get_last_term() in (None, message.log_term)
 
 
 def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
@@ -282,10 +282,10 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
         return
     if message.to != node.id and message.term not in cluster.reigns:
         reason = "it acknowledges entries in a term without a leader"
-        evidence = (_request(node),)
+        evidence = (_cite_request(node),)
         expected = "a term with a leader"
         raise Violation(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
-    leader_log = node.log if message.to == node.id else cluster.leader_log(message.term)
+    leader_log = node.log if message.to == node.id else cluster.get_leader_log(message.term)
     index = message.index
     if index > node.log.last or index > leader_log.last:
         reason = "it acknowledges entries that no leader sent"
@@ -294,12 +294,12 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
             reason = "it acknowledges entries that it does not have"
             guard = ACKNOWLEDGES_OWN_ENTRY
         expected = f"at most {min(node.log.last, leader_log.last)}"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_request(node),), guard)
-    if node.log.at(index) != leader_log.at(index):
+        raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_cite_request(node),), guard)
+    if node.log.take_prefix(index) != leader_log.take_prefix(index):
         reason = "it acknowledges entries that differ from the leader's"
-        expected = f"the leader's entry {index} of term {leader_log.at(index).last_term()}"
-        got = f"its own of term {node.log.at(index).last_term()}"
-        evidence = (_request(node),)
+        expected = f"the leader's entry {index} of term {leader_log.take_prefix(index).get_last_term()}"
+        got = f"its own of term {node.log.take_prefix(index).get_last_term()}"
+        evidence = (_cite_request(node),)
         raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, got, evidence, ACKNOWLEDGES_OWN_ENTRY)
 
 
@@ -308,16 +308,18 @@ def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
     term = message.log_term
     if hint > node.log.last:
         reason = "it names an entry that it does not have"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.reject_hint", f"at most {node.log.last}", hint, (_request(node),))
-    own = node.log.at(hint)
-    if own.last_term() is None:
+        raise Violation(
+            LOG_MATCHING, node.id, reason, "message.reject_hint", f"at most {node.log.last}", hint, (_cite_request(node),)
+        )
+    own = node.log.take_prefix(hint)
+    if own.get_last_term() is None:
         cluster.assumptions += 1
-    elif term not in (0, own.last_term()):
+    elif term not in (0, own.get_last_term()):
         reason = f"it names a false term of its entry {hint}"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.log_term", own.last_term(), term, (_request(node),))
+        raise Violation(LOG_MATCHING, node.id, reason, "message.log_term", own.get_last_term(), term, (_cite_request(node),))
 
 
-def _request(node: Node) -> Evidence | None:
+def _cite_request(node: Node) -> Evidence | None:
     request = node.handling
     if request is None:
         return None
@@ -339,10 +341,12 @@ def evaluate_commit(cluster: Cluster, node: Node, index: int) -> None:
     safety.require_leader(cluster, node, "evaluates a commit index", LEADER_COMMITS)
     if index <= node.commit:
         return
-    acknowledged = safety.acknowledgements(node)
+    acknowledged = safety.cite_acknowledgements(node)
     safety.require_entry_of_own_term(node, index, acknowledged)
     holders = {peer for peer, (matched, _) in node.matched.items() if matched >= index}
-    if broken_guard := node.lacks(holders, ACKNOWLEDGEMENTS):
-        raise safety.too_few_holders(node, Membership(node.voters, node.outgoing), index, holders, acknowledged, broken_guard)
+    if broken_guard := node.find_missing_quorum(holders, ACKNOWLEDGEMENTS):
+        raise safety.explain_too_few_holders(
+            node, Membership(node.voters, node.outgoing), index, holders, acknowledged, broken_guard
+        )
     cluster.commit(node, index, node.term)
     node.commit = index

@@ -14,9 +14,9 @@ from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.systems.raft.trace import guards
 from kubeproof.conformance.systems.raft.trace.guards import Guard
-from kubeproof.conformance.systems.raft.trace.ledger import AskedRead, Ledger, Membership, Reign
+from kubeproof.conformance.systems.raft.trace.ledger import Leadership, Ledger, Membership, PendingRead
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.node import Replica, shown
+from kubeproof.conformance.systems.raft.trace.node import Replica, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     COMMIT_QUORUM,
     ELECTION_QUORUM,
@@ -55,7 +55,7 @@ def require_no_other_vote(node: Replica, candidate: str) -> None:
     if node.vote not in ("", candidate):
         action = f"votes for node {candidate}" if candidate else "withdraws its vote"
         reason = f"it {action} in term {node.term} after it has voted for node {node.vote}"
-        evidence = (node.last_vote(),)
+        evidence = (node.cite_last_vote(),)
         guard = guards.VOTED_FOR_NO_OTHER
         raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
 
@@ -70,14 +70,14 @@ def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evi
 
 def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
     """Return whether a log with this last entry is at least as up to date as `log`, as far as that is known."""
-    own = log.last_term()
+    own = log.get_last_term()
     return own is None or (last_term, last_index) >= (own, log.last)
 
 
-def behind(node: Replica, last_term: int, last_index: int, request: Evidence) -> Violation:
+def explain_outdated_candidate(node: Replica, last_term: int, last_index: int, request: Evidence) -> Violation:
     """Return the violation for a vote for a candidate with this last entry, which is not up to date."""
     reason = "it votes for a candidate whose log is behind its own"
-    expected = f"at least {node.log.last_term()}/{node.log.last}"
+    expected = f"at least {node.log.get_last_term()}/{node.log.last}"
     got = f"{last_term}/{last_index}"
     field = "last term/index of the candidate"
     return Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, (request,), guards.UP_TO_DATE)
@@ -91,28 +91,28 @@ def require_no_other_leader(ledger: Ledger, node: Replica, term: int) -> None:
     earlier = ledger.reigns.get(term)
     if earlier is not None and earlier.leader != node.id:
         reason = f"a second node becomes leader of term {term}"
-        evidence = (earlier.evidence(),)
-        guard = node.lacks(node.votes, guards.VOTES)
+        evidence = (earlier.cite_election(),)
+        guard = node.find_missing_quorum(node.votes, guards.VOTES)
         raise Violation(ELECTION_SAFETY, node.id, reason, "actor", earlier.leader, node.id, evidence, guard)
 
 
-def too_few_votes(
+def explain_too_few_votes(
     node: Replica, members: Membership, voters: tuple[str, ...], votes: Iterable[Evidence], guard: Guard | None = None
 ) -> Violation:
     """Return the violation for a leader whose voters are no quorum of the members."""
     reason = "it becomes leader without a quorum of votes"
-    expected = f"votes of a majority of {shown(*members)}"
-    return Violation(ELECTION_QUORUM, node.id, reason, "votes", expected, shown(voters), votes, guard)
+    expected = f"votes of a majority of {format_voters(*members)}"
+    return Violation(ELECTION_QUORUM, node.id, reason, "votes", expected, format_voters(voters), votes, guard)
 
 
-def begin_reign(ledger: Ledger, node: Replica) -> None:
+def start_leadership(ledger: Ledger, node: Replica) -> None:
     """Make the node leader of its term, after checking that it has all entries committed in earlier terms."""
-    reign = Reign(node.id, node.term, node.log, ledger.line)
-    committed = ledger.committed_before(node.term)
+    reign = Leadership(node.id, node.term, node.log, ledger.line)
+    committed = ledger.find_commit_before(node.term)
     if committed is not None:
-        ledger.require_completeness(reign, ledger.committed.at(committed.index), committed)
+        ledger.require_completeness(reign, ledger.committed.take_prefix(committed.index), committed)
     node.become("StateLeader", node.term)
-    ledger.add_reign(reign)
+    ledger.add_leadership(reign)
 
 
 def require_leader(ledger: Ledger, node: Replica, what: str, guard: Guard | None) -> None:
@@ -129,7 +129,7 @@ def require_leader(ledger: Ledger, node: Replica, what: str, guard: Guard | None
 # ---- commitment
 
 
-def acknowledgements(node: Replica) -> list[Evidence]:
+def cite_acknowledgements(node: Replica) -> list[Evidence]:
     """Return the highest acknowledgement that a leader has received from each follower, as evidence."""
     return [Evidence(line, f"node {peer} has acknowledged up to index {index}") for peer, (index, line) in node.matched.items()]
 
@@ -140,18 +140,19 @@ def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evid
         reason = "it commits entries that it does not have"
         expected = f"at most {node.log.last}"
         raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.COMMITS_OWN_ENTRY)
-    if node.log.at(index).last_term() != node.term:
-        raise older_term_counted(node, index, evidence)
+    if node.log.take_prefix(index).get_last_term() != node.term:
+        raise explain_older_term_commit(node, index, evidence)
 
 
-def older_term_counted(node: Replica, index: int, evidence: Iterable[Evidence | None]) -> Violation:
+def explain_older_term_commit(node: Replica, index: int, evidence: Iterable[Evidence | None]) -> Violation:
     """Return the violation for a leader that commits an entry of an older term without a later one of its own."""
-    reason = f"a leader commits an entry of an older term by counting (entry {index} of term {node.log.at(index).last_term()})"
+    entry_term = node.log.take_prefix(index).get_last_term()
+    reason = f"a leader commits an entry of an older term by counting (entry {index} of term {entry_term})"
     expected = f"{node.commit}, or an entry of term {node.term}"
     return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.ENTRY_OF_OWN_TERM)
 
 
-def too_few_holders(
+def explain_too_few_holders(
     node: Replica,
     members: Membership,
     index: int,
@@ -160,22 +161,22 @@ def too_few_holders(
     guard: Guard | None = None,
 ) -> Violation:
     """Return the violation for the commit of an entry that no quorum of the members has."""
-    reason = f"entry {index} is held by {shown(tuple(sorted(holders)))} only"
-    expected = f"{node.commit}, without a majority of {shown(*members)}"
+    reason = f"entry {index} is held by {format_voters(tuple(sorted(holders)))} only"
+    expected = f"{node.commit}, without a majority of {format_voters(*members)}"
     return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
 
 
 # ---- the state machine
 
 
-def applied_too_early(node: Replica, index: int, since: Evidence | None = None) -> Violation:
+def explain_early_apply(node: Replica, index: int, since: Evidence | None = None) -> Violation:
     """Return the violation for an entry that is applied before it is committed."""
     reason = "it applies an entry that it does not know to be committed"
     expected = f"at most {node.commit}"
     return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
 
 
-def applied_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> Violation:
+def explain_apply_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> Violation:
     """Return the violation for an applied entry that follows none of the indexes in `after`."""
     reason = "it does not apply entries in order"
     expected = " or ".join(str(previous + 1) for previous in sorted(after))
@@ -185,10 +186,10 @@ def applied_out_of_order(node: Replica, index: int, after: Collection[int], sinc
 
 def require_own_entry(node: Replica, index: int, term: int | None, payload: str | None, since: Evidence | None = None) -> Log:
     """Require that an applied entry is the one in the node's log. Return the log up to it."""
-    own = node.log.at(index)
-    if (term is not None and own.last_term() not in (None, term)) or not own.segment.fits(index, payload):
+    own = node.log.take_prefix(index)
+    if (term is not None and own.get_last_term() not in (None, term)) or not own.segment.match_payload(index, payload):
         reason = "it applies another entry than its log has"
-        expected = f"{own.last_term()}/{own.segment.payload(index)}"
+        expected = f"{own.get_last_term()}/{own.segment.get_payload(index)}"
         got = f"{term}/{payload}"
         guard = guards.APPLIES_COMMITTED
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, got, (since,), guard)
@@ -202,15 +203,15 @@ def note_applied(ledger: Ledger, node: Replica, index: int) -> None:
         ledger.applied = Evidence(ledger.line, f"node {node.id} applies entry {index}")
 
 
-def ask_read(ledger: Ledger, node: Replica, read: str) -> None:
+def request_read(ledger: Ledger, node: Replica, read: str) -> None:
     """Record a read request, with the highest applied index, which its response must include."""
     if read in ledger.reads:
         raise CannotBeJudged(f"args.id: expected ids that do not repeat, got {read!r} again")
     leads = node.term if node.role == "StateLeader" else None
-    ledger.reads[read] = AskedRead(node.id, leads, ledger.applied_index, ledger.applied, ledger.line)
+    ledger.reads[read] = PendingRead(node.id, leads, ledger.applied_index, ledger.applied, ledger.line)
 
 
-def take_read(ledger: Ledger, read: str) -> AskedRead:
+def take_read(ledger: Ledger, read: str) -> PendingRead:
     """Remove and return the request of a read that is served now."""
     if read not in ledger.reads:
         raise CannotBeJudged(f"args.id: expected a read that was requested, got {read!r}")
@@ -218,13 +219,13 @@ def take_read(ledger: Ledger, read: str) -> AskedRead:
     return ledger.reads.pop(read)
 
 
-def stale_read(node: Replica, read: str, request: AskedRead, index: int, guard: Guard | None = None) -> Violation:
+def explain_stale_read(node: Replica, read: str, request: PendingRead, index: int, guard: Guard | None = None) -> Violation:
     """Return the violation for a read that is served as of a lower index than it must observe."""
     reason = f"the read {read} does not observe what had been applied when it was requested"
     evidence = (request.applied, Evidence(request.line, f"the read {read} is requested"))
     return Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {request.least}", index, evidence, guard)
 
 
-def panic(node: Replica, reason: str) -> Violation:
+def explain_panic(node: Replica, reason: str) -> Violation:
     """Return the violation for a node that has panicked."""
     return Violation(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", reason)

@@ -53,7 +53,7 @@ class SentMessages:
     def __len__(self) -> int:
         return self._count
 
-    def size_bytes(self) -> int:
+    def count_bytes(self) -> int:
         """Return the size of the arrays."""
         return self._keys.itemsize * len(self._keys) + self._values.itemsize * len(self._values)
 

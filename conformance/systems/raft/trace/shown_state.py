@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.raft.trace.guards import (
     VOTED_FOR_NO_OTHER,
     Guard,
 )
-from kubeproof.conformance.systems.raft.trace.node import Node, shown
+from kubeproof.conformance.systems.raft.trace.node import Node, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     COMMIT_QUORUM,
     CONFIG_CHANGE,
@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.raft.trace.raft_events import Event, Send, St
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
 
-def told(state: State | None, field: str, event: str) -> int:
+def get_required_field(state: State | None, field: str, event: str) -> int:
     """Return a field of the state that this kind of event must report, since no other event implies it."""
     number: int | None = None if state is None else getattr(state, field)
     if number is None:
@@ -80,10 +80,10 @@ def compare(cluster: Cluster, node: Node, state: State | None) -> None:
         or state.voters_outgoing != node.outgoing
         or node.outgoing_options
     ):
-        _explain(cluster, node, state)
+        _check_differences(cluster, node, state)
 
 
-def _explain(cluster: Cluster, node: Node, state: State) -> None:
+def _check_differences(cluster: Cluster, node: Node, state: State) -> None:
     """Raise a violation for the first field that differs, unless the trace omits it or reveals it only now."""
     if None in (state.term, state.vote, state.commit, state.role, state.last_index, state.voters, state.voters_outgoing):
         cluster.assumptions += 1
@@ -96,13 +96,13 @@ def _explain(cluster: Cluster, node: Node, state: State) -> None:
         expected = node.vote or "none"
         got = state.vote or "none"
         guard = VOTED_FOR_NO_OTHER if node.vote and state.vote else None
-        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, got, (node.last_vote(),), guard)
+        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, got, (node.cite_last_vote(),), guard)
     if state.last_index is not None and state.last_index != node.log.last:
-        broken, guard = _broken_by_log(cluster, node, state.last_index)
+        broken, guard = _classify_wrong_log(cluster, node, state.last_index)
         reason = "its log is not what the events before give"
         raise Violation(broken, node.id, reason, "state.last_index", node.log.last, state.last_index, guard=guard)
     if state.commit is not None and state.commit != node.commit:
-        broken, guard = _broken_by_commit(node, state.commit)
+        broken, guard = _classify_wrong_commit(node, state.commit)
         reason = "its commit index is not what the events before give"
         raise Violation(broken, node.id, reason, "state.commit", node.commit, state.commit, guard=guard)
     compare_configuration(cluster, node, state)
@@ -114,16 +114,16 @@ def _explain(cluster: Cluster, node: Node, state: State) -> None:
         node.role = "StatePreCandidate"
 
 
-def _broken_by_log(cluster: Cluster, node: Node, last: int) -> tuple[Property, Guard | None]:
+def _classify_wrong_log(cluster: Cluster, node: Node, last: int) -> tuple[Property, Guard | None]:
     if node.role == "StateLeader":
         return LEADER_APPEND_ONLY, NEXT_INDEX if last < node.log.last else None
-    return LOG_MATCHING, replication.broken_by_log(cluster, node, last)
+    return LOG_MATCHING, replication.find_guard_broken_by_log(cluster, node, last)
 
 
-def _broken_by_commit(node: Node, commit: int) -> tuple[Property, Guard | None]:
+def _classify_wrong_commit(node: Node, commit: int) -> tuple[Property, Guard | None]:
     if commit < node.commit:
         return MONOTONE_COMMIT, LEADER_COMMIT_ADVANCES if node.role == "StateLeader" else COMMIT_ADVANCES
-    return COMMIT_QUORUM, replication.broken_by_commit(node, commit)
+    return COMMIT_QUORUM, replication.find_guard_broken_by_commit(node, commit)
 
 
 def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> None:
@@ -132,9 +132,9 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
         return
     reason = "its configuration is not what the changes that it applied give"
     if state.voters is not None and state.voters != node.voters:
-        if not membership.same(state.voters, node.voters):
-            expected = shown(node.voters)
-            got = shown(state.voters)
+        if not membership.are_same_voters(state.voters, node.voters):
+            expected = format_voters(node.voters)
+            got = format_voters(state.voters)
             raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got)
         node.voters = state.voters
     outgoing = state.voters_outgoing
@@ -142,7 +142,7 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
         return
     if node.outgoing_options:
         membership.settle_outgoing(cluster, node, outgoing)
-    elif not membership.same(outgoing, node.outgoing):
-        expected = shown(node.voters, node.outgoing)
-        got = shown(node.voters, outgoing)
+    elif not membership.are_same_voters(outgoing, node.outgoing):
+        expected = format_voters(node.voters, node.outgoing)
+        got = format_voters(node.voters, outgoing)
         raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, got)

@@ -13,10 +13,10 @@ from bisect import bisect_left
 from collections import deque
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
 
 
-class Written(NamedTuple):
+class DiskState(NamedTuple):
     """The contents of the disk once the Ready with the number `ready` is written, until the next one that changes them."""
 
     ready: int
@@ -37,7 +37,7 @@ class Survivor(NamedTuple):
     """A possible state of the disk after a crash."""
 
     log: Log
-    written: Written
+    written: DiskState
     survived: int
 
 
@@ -53,7 +53,7 @@ class StableStorage:
         self.proof = 0
         self._restarts: list[Restart] = []
         # The last state that is known to be stored, then those that may be.
-        self._window = deque([Written(0, 0, "", log)])
+        self._window = deque([DiskState(0, 0, "", log)])
 
     def copy(self) -> StableStorage:
         """Return a copy that shares nothing mutable."""
@@ -65,20 +65,20 @@ class StableStorage:
         other._window = deque(self._window)
         return other
 
-    def stored(self) -> Written:
+    def get_confirmed(self) -> DiskState:
         """Return the latest state that is certainly stored."""
         return self._window[0]
 
     def assume_stored(self, term: int, vote: str, log: Log) -> None:
         """Allow that this state, or a part of it, is stored. That is for traces without any Ready."""
-        self._window.append(Written(self.readys, term, vote, log))
+        self._window.append(DiskState(self.readys, term, vote, log))
 
-    def ready(self, term: int, vote: str, log: Log) -> None:
+    def record_ready(self, term: int, vote: str, log: Log) -> None:
         """Record that the node hands over a Ready in this state."""
         self.readys += 1
         last = self._window[-1]
         if last.log != log or last.term != term or last.vote != vote:
-            self._window.append(Written(self.readys, term, vote, log))
+            self._window.append(DiskState(self.readys, term, vote, log))
 
     def confirm(self, ready: int, line: int) -> Restart | None:
         """Record that a Ready was written, as its response arrives on `line`. Return the restart that contradicts it, if any."""
@@ -88,17 +88,17 @@ class StableStorage:
                 window.popleft()
                 self.proof = line
             return None
-        return self._lost_by(ready)
+        return self._find_losing_restart(ready)
 
     def is_lost(self, ready: int) -> bool:
         """Return whether a restart has revealed that this Ready was not written."""
-        return bool(self._restarts) and ready <= self._restarts[-1].readys and self._lost_by(ready) is not None
+        return bool(self._restarts) and ready <= self._restarts[-1].readys and self._find_losing_restart(ready) is not None
 
-    def _lost_by(self, ready: int) -> Restart | None:
+    def _find_losing_restart(self, ready: int) -> Restart | None:
         restart = self._restarts[bisect_left(self._restarts, (ready,))]
         return restart if ready > restart.survived else None
 
-    def survivors(self, last_index: int) -> list[Survivor]:
+    def list_survivors(self, last_index: int) -> list[Survivor]:
         """Return every state with a log of this length that a crash can leave now, the latest first."""
         found = []
         states = list(self._window)
@@ -107,8 +107,8 @@ class StableStorage:
             if written.log.last == last_index:
                 found.append(Survivor(written.log, written, survived))
             # A torn write: some of the next Ready's entries are stored, but not yet its term and vote.
-            if following is not None and common_prefix(written.log, following.log) < last_index <= following.log.last:
-                found.append(Survivor(following.log.at(last_index), written, survived))
+            if following is not None and measure_common_prefix(written.log, following.log) < last_index <= following.log.last:
+                found.append(Survivor(following.log.take_prefix(last_index), written, survived))
         return found[::-1]
 
     def restart(self, term: int, vote: str, log: Log, survived: int, line: int) -> None:
@@ -116,4 +116,4 @@ class StableStorage:
         if self.readys or self._restarts:
             self._restarts.append(Restart(self.readys, survived, line))
         self.begun = True
-        self._window = deque([Written(self.readys, term, vote, log)])
+        self._window = deque([DiskState(self.readys, term, vote, log)])

@@ -12,30 +12,32 @@ from kubeproof.conformance.systems.raft.trace.guards import RESTARTS_BEHIND_SNAP
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.raft_events import Start, State
-from kubeproof.conformance.systems.raft.trace.shown_state import compare, told
+from kubeproof.conformance.systems.raft.trace.shown_state import compare, get_required_field
 from kubeproof.conformance.systems.raft.trace.stable_storage import StableStorage, Survivor
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
 
 
 def start(cluster: Cluster, event: Start) -> None:
-    """Check a `start` event. Its `commit` is the index before the first stored entry, and `last_index` that of the last."""
+    """Check a `start` event. Its `commit` is the index before the first stored entry, and `compute_last_index` that of the
+    last.
+    """
     if not event.actor:
         raise CannotBeJudged("actor: expected the id of a node, got none")
-    snapshot_index = told(event.state, "commit", "start")
-    last = told(event.state, "last_index", "start")
+    snapshot_index = get_required_field(event.state, "commit", "start")
+    last = get_required_field(event.state, "last_index", "start")
     node = cluster.nodes.get(event.actor)
     if node is not None:
         _start_again(cluster, node, snapshot_index, last)
     elif last == snapshot_index:
-        node = cluster.nodes[event.actor] = Node(event.actor, cluster.stored_before(event.actor, last))
+        node = cluster.nodes[event.actor] = Node(event.actor, cluster.resolve_initial_snapshot(event.actor, last))
         node.begin(node.log, snapshot_index)
     else:
-        raise begun_before(event.actor, snapshot_index, last)
+        raise explain_unknown_entries(event.actor, snapshot_index, last)
     if event.args is not None:
         node.applied = event.args.applied
 
 
-def begun_before(actor: str, snapshot_index: int, last: int) -> CannotBeJudged:
+def explain_unknown_entries(actor: str, snapshot_index: int, last: int) -> CannotBeJudged:
     """Return the error for a first start with entries that no event explains."""
     return CannotBeJudged(
         f"state.last_index: expected {snapshot_index} at the first start of node {actor}, got {last}: "
@@ -50,26 +52,26 @@ def _start_again(cluster: Cluster, node: Node, snapshot_index: int, last: int) -
         cluster.assumptions += 1
         for alternative in (node, *others):
             alternative.storage.assume_stored(alternative.term, alternative.vote, alternative.log)
-    disks = [alternative.storage for alternative in (node, *others) if alternative.storage.survivors(last)]
+    disks = [alternative.storage for alternative in (node, *others) if alternative.storage.list_survivors(last)]
     if not disks:
-        raise _lost(node, "state.last_index", last)
+        raise _explain_lost_state(node, "state.last_index", last)
     node.storage, *node.other_disks = disks
-    node.begin(node.storage.survivors(last)[0].log, min(snapshot_index, last))
+    node.begin(node.storage.list_survivors(last)[0].log, min(snapshot_index, last))
 
 
 def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None:
     """Check the term, vote and commit index that a node loads from its storage, which completes its start."""
-    term = told(state, "term", "become_follower")
-    commit = told(state, "commit", "become_follower")
+    term = get_required_field(state, "term", "become_follower")
+    commit = get_required_field(state, "commit", "become_follower")
     vote = None if state is None else state.vote
     possible = [
         (disk, survivor)
         for disk in (node.storage, *node.other_disks)
-        for survivor in disk.survivors(node.log.last)
+        for survivor in disk.list_survivors(node.log.last)
         if not disk.begun or (survivor.written.term == term and vote in (None, survivor.written.vote))
     ]
     if not possible:
-        raise _lost(node, "state.term/vote", f"term {term}, vote {vote or 'none'}")
+        raise _explain_lost_state(node, "state.term/vote", f"term {term}, vote {vote or 'none'}")
     if not node.commit <= commit <= node.log.last:
         reason = "after a start its commit index is beyond its log or before its snapshot"
         expected = f"{node.commit} to {node.log.last}"
@@ -77,12 +79,12 @@ def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None
         raise Violation(DURABLE_STATE, node.id, reason, "state.commit", expected, f"commit index {commit}", guard=guard)
     if vote is None:
         vote = possible[0][1].written.vote
-    _go_on_as(cluster, node, possible, term, vote, commit)
+    _fork_alternatives(cluster, node, possible, term, vote, commit)
     for alternative in (cluster.nodes[node.id], *cluster.alternatives.get(node.id, ())):
         compare(cluster, alternative, state)
 
 
-def _go_on_as(
+def _fork_alternatives(
     cluster: Cluster, node: Node, possible: list[tuple[StableStorage, Survivor]], term: int, vote: str, commit: int
 ) -> None:
     """Continue with one copy of the node for each log that may have survived. Later events reveal the right one."""
@@ -114,9 +116,9 @@ def _go_on_as(
         cluster.alternatives[node.id] = fitting[1:]
 
 
-def _lost(node: Node, field: str, got: object) -> Violation:
-    stored = node.storage.stored()
-    last = f"{stored.log.last_term()}/{stored.log.last}"
+def _explain_lost_state(node: Node, field: str, got: object) -> Violation:
+    stored = node.storage.get_confirmed()
+    last = f"{stored.log.get_last_term()}/{stored.log.last}"
     expected = f"at least term {stored.term}, vote {stored.vote or 'none'}, last entry {last}"
     reason = "after a restart it lacks state stored before one of its responses was delivered"
     what = f"a response of node {node.id} arrives, so the state that it acknowledges must be on disk"

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, V
 # zap's default for production, and etcd's: of each second the first hundred lines with the same text, then every hundredth.
 SAMPLED_FIRST = 100
 # A gap that hides 99 dropped lines is at least this many times as long as a short interval between lines.
-_WIDE = 50
+_GAP_FACTOR = 50
 
 
 class Times:
@@ -34,7 +34,7 @@ class Times:
 
     def add(self, line: int, time: object) -> None:
         """Record the next event. `time` is the value that the logger has written."""
-        self._times.append(time if type(time) is float and time < 1e11 else seconds(time))
+        self._times.append(time if type(time) is float and time < 1e11 else parse_timestamp(time))
         self._lines.append(line)
 
     def review(self, violation: Violation) -> None:
@@ -52,7 +52,7 @@ class Times:
     def review_gaps(self, violation: Violation, count: int | None = None) -> None:
         """Raise CannotBeJudged if the logger has dropped some of the first `count` events, all if not given."""
         try:
-            first = first_dropped(self._times)
+            first = find_sampling_gap(self._times)
         except Unsampled:
             return
         if first is not None and (count is None or first < count):
@@ -67,7 +67,7 @@ class Unsampled(Exception):
     """Raised when a burst of events is longer than a sampling logger would keep, which proves that sampling is off."""
 
 
-def first_dropped(times: Sequence[float]) -> int | None:
+def find_sampling_gap(times: Sequence[float]) -> int | None:
     """Return the index of the last event before the first gap that sampling has left, or None. Raises Unsampled."""
     first = None
     start = 0
@@ -77,15 +77,15 @@ def first_dropped(times: Sequence[float]) -> int | None:
         last = start + SAMPLED_FIRST - 1
         if last < end:
             short_interval = sorted(later - earlier for earlier, later in pairwise(times[start : last + 1]))[SAMPLED_FIRST // 10]
-            if any(later - earlier <= _WIDE * short_interval for earlier, later in pairwise(times[last:end])):
+            if any(later - earlier <= _GAP_FACTOR * short_interval for earlier, later in pairwise(times[last:end])):
                 raise Unsampled
-            if first is None and last + 1 < len(times) and times[last + 1] - times[last] > _WIDE * short_interval:
+            if first is None and last + 1 < len(times) and times[last + 1] - times[last] > _GAP_FACTOR * short_interval:
                 first = last
         start = end
     return first
 
 
-def seconds(time: object) -> float:
+def parse_timestamp(time: object) -> float:
     """Convert a time in any of zap's formats to seconds since 1970, or to NaN if it is no time."""
     if isinstance(time, str):
         try:

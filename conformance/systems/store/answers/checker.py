@@ -19,15 +19,15 @@ from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.convert import (
     NotBytes,
-    request_of,
-    response_of,
-    watch_request_of,
-    watch_response_of,
+    convert_request,
+    convert_response,
+    convert_watch_request,
+    convert_watch_response,
 )
-from kubeproof.conformance.systems.store.answers.difference import NOTHING, Difference, first_difference, shown
-from kubeproof.conformance.systems.store.answers.reading import Event, Overlaid, version_of
+from kubeproof.conformance.systems.store.answers.difference import NOTHING, Difference, find_first_difference, format_value
+from kubeproof.conformance.systems.store.answers.reading import Event, Overlaid, parse_release_line
 from kubeproof.conformance.systems.store.answers.recorded import Case, Error, Exchange, LeaseGrant, LeaseKeepAlive, Recording
-from kubeproof.conformance.systems.store.answers.start import Start
+from kubeproof.conformance.systems.store.answers.start import InitialStateEvidence
 from kubeproof.conformance.systems.store.answers.watching import Mismatch, Step, WatchedStream
 from kubeproof.impl.store import Options, Server, StoreError, StorePanic, Version, as_released
 from kubeproof.impl.store.errors import CODE_NAMES
@@ -93,7 +93,7 @@ class AnswersChecker:
     def __init__(self, recording: Recording | None) -> None:
         self.events = self._idle_steps = 0
         if recording is not None:
-            version = version_of(recording.server)
+            version = parse_release_line(recording.server)
             assert version is not None
             self._replay = Replay(version, recording.max_request_bytes, recording.min_lease_ttl)
             # Times to live count down while a recording is made: some ms a request.
@@ -127,7 +127,7 @@ class AnswersChecker:
         self.events += 1
 
     def _take_step(self, line: int, event: recorded.Step) -> None:
-        step = Step(self.events, line, f"step {event.i} ({_called(event)})")
+        step = Step(self.events, line, f"step {event.i} ({_name_step(event)})")
         mismatch = self._compare_step(step, event)
         if mismatch is not None:
             self._replay.check_start(mismatch.step.where, mismatch.difference)
@@ -138,15 +138,15 @@ class AnswersChecker:
 
     def _compare_step(self, step: Step, event: recorded.Step) -> Mismatch | None:
         try:
-            request = watch_request_of(event)
-            got = tuple(map(watch_response_of, event.got))
+            request = convert_watch_request(event)
+            got = tuple(map(convert_watch_response, event.got))
         except NotBytes as error:
             raise CannotBeReplayed(str(error)) from error
         if isinstance(event, recorded.Request):
-            difference = self._replay.compare(_exchange_of(event), self._longest_s)
+            difference = self._replay.compare(_decode_exchange(event), self._longest_s)
             if difference is not None:
                 return Mismatch(step, difference)
-        self._stream.ask(request)
+        self._stream.send(request)
         try:
             mismatch = self._stream.compare(step, got, is_last=step.number + 1 == self._steps)
         except StorePanic as panic:
@@ -156,7 +156,7 @@ class AnswersChecker:
         return mismatch
 
     def _take_case(self, line: int, case: Case) -> None:
-        version = version_of(case.server)
+        version = parse_release_line(case.server)
         if version is None:
             raise CannotBeReplayed(f"server: expected a version of {', '.join(map(str, Version))}, got {case.server[:40]!r}")
         replay = Replay(version)
@@ -168,7 +168,7 @@ class AnswersChecker:
                 raise OtherAnswer(where, self.events, difference, None, line)
             self.events += 1
         if replay.died != case.server_died:
-            difference = Difference("server_died", shown(replay.died), shown(case.server_died))
+            difference = Difference("server_died", format_value(replay.died), format_value(case.server_died))
             raise OtherAnswer(f"case {case.case}", self.events, difference, None, line)
 
 
@@ -180,7 +180,7 @@ class Replay:
         self.server = Server.alone(options)
         self._now_ms = 0
         self.died = False
-        self.start = Start()
+        self.start = InitialStateEvidence()
 
     def compare(self, exchange: Exchange, longest_s: int) -> Difference | None:
         """Send a recorded request, and return where the responses differ, if they do. The trace took at most `longest_s`."""
@@ -189,14 +189,14 @@ class Replay:
         if (exchange.resp is None) == (exchange.err is None):
             raise CannotBeReplayed("expected either resp or err")
         try:
-            request = request_of(exchange)
-            got = response_of(exchange)
+            request = convert_request(exchange)
+            got = convert_response(exchange)
         except NotBytes as error:
             raise CannotBeReplayed(str(error)) from error
         except RecursionError as error:
             raise CannotBeReplayed("expected transactions that are not so deeply nested") from error
         if isinstance(exchange, LeaseGrant) and isinstance(request, LeaseGrantRequest):
-            request = _with_chosen_id(request, exchange)
+            request = _adopt_lease_id(request, exchange)
         if isinstance(exchange, (LeaseGrant, LeaseKeepAlive)):
             # LeaseLeases has the leases in the order in which they expire: one that is granted or renewed later expires later.
             self._now_ms += 1
@@ -204,7 +204,7 @@ class Replay:
             expected = self.server.answer(request, self._now_ms)
         except StorePanic as panic:
             self.died = True
-            return _of_death(str(panic), exchange.err)
+            return _compare_panic(str(panic), exchange.err)
         difference = _compare(expected, got, exchange.err, longest_s)
         self.start.learn(difference is None, expected, got, exchange.err, self.server.store.revision)
         return difference
@@ -222,56 +222,56 @@ class Replay:
 _exchanges: msgspec.json.Decoder[Exchange] = msgspec.json.Decoder(Exchange)
 
 
-def _exchange_of(request: recorded.Request) -> Exchange:
+def _decode_exchange(request: recorded.Request) -> Exchange:
     try:
         return _exchanges.decode(request.exchange())
     except (msgspec.DecodeError, RecursionError) as error:
         raise CannotBeReplayed(str(error)) from error
 
 
-def _called(step: recorded.Step) -> str:
+def _name_step(step: recorded.Step) -> str:
     return step.op if isinstance(step, recorded.Request) else type(step).__name__.lower()
 
 
-def _with_chosen_id(request: LeaseGrantRequest, exchange: LeaseGrant) -> Request:
+def _adopt_lease_id(request: LeaseGrantRequest, exchange: LeaseGrant) -> Request:
     """Take the id of a lease from the response if the server was free to choose it."""
     if request.id == 0 and exchange.resp is not None and exchange.resp.id > 0:
         return request._replace(id=exchange.resp.id)
     return request
 
 
-def _of_death(panic: str, err: Error | None) -> Difference | None:
+def _compare_panic(panic: str, err: Error | None) -> Difference | None:
     if err is not None and err.code == UNAVAILABLE:
         return None
-    return Difference("err", f"code {UNAVAILABLE}: the server panics ({panic})", _status(err) if err else NOTHING)
+    return Difference("err", f"code {UNAVAILABLE}: the server panics ({panic})", _format_status(err) if err else NOTHING)
 
 
 def _compare(expected: Response | StoreError, got: Response | None, err: Error | None, longest_s: int) -> Difference | None:
     if isinstance(expected, StoreError):
         if err is None:
-            return Difference("err", _status(_error_of(expected)), NOTHING)
-        return _compare_errors(_error_of(expected), err)
+            return Difference("err", _format_status(_convert_error(expected)), NOTHING)
+        return _compare_errors(_convert_error(expected), err)
     if err is not None:
-        return Difference("err", NOTHING, _status(err))
+        return Difference("err", NOTHING, _format_status(err))
     if isinstance(got, LeaseTimeToLiveResponse):
-        got = _at_the_same_time(expected, got, longest_s)
-    return first_difference(expected, got, "resp")
+        got = _normalize_ttl(expected, got, longest_s)
+    return find_first_difference(expected, got, "resp")
 
 
-def _at_the_same_time(expected: Response, got: LeaseTimeToLiveResponse, longest_s: int) -> LeaseTimeToLiveResponse:
+def _normalize_ttl(expected: Response, got: LeaseTimeToLiveResponse, longest_s: int) -> LeaseTimeToLiveResponse:
     """Replace a plausible recorded time to live by the reference's, since the trace has no times."""
     if isinstance(expected, LeaseTimeToLiveResponse) and expected.ttl >= 0 and 0 <= expected.granted_ttl - got.ttl <= longest_s:
         return got._replace(ttl=expected.ttl)
     return got
 
 
-def _error_of(error: StoreError) -> Error:
+def _convert_error(error: StoreError) -> Error:
     return Error(error.code, error.text, CODE_NAMES[error.code])
 
 
 def _compare_errors(expected: Error, got: Error) -> Difference | None:
     if got.code != expected.code:
-        return Difference("err.code", _status(expected), _status(got))
+        return Difference("err.code", _format_status(expected), _format_status(got))
     if got.name not in ("", expected.name):
         return Difference("err.name", expected.name, got.name)
     if got.msg != expected.msg:
@@ -279,5 +279,5 @@ def _compare_errors(expected: Error, got: Error) -> Difference | None:
     return None
 
 
-def _status(error: Error) -> str:
+def _format_status(error: Error) -> str:
     return f"code {error.code}: {error.msg}"

@@ -21,31 +21,31 @@ class NotBytes(ValueError):
     """A string has characters above 255, which are no bytes."""
 
 
-def _bytes(text: str) -> bytes:
+def _encode(text: str) -> bytes:
     try:
         return text.encode("latin-1")
     except UnicodeEncodeError as error:
         raise NotBytes(f"expected code points up to 255 in keys and values, got {text[error.start]!r}") from error
 
 
-def _number(value: str | int, names: type[IntEnum]) -> int:
+def _convert_enum(value: str | int, names: type[IntEnum]) -> int:
     return names[value] if isinstance(value, str) else value
 
 
 # ---- requests
 
 
-def request_of(exchange: Exchange) -> Request:
+def convert_request(exchange: Exchange) -> Request:
     """Return the request of a line."""
     match exchange.req:
         case recorded.PutRequest() as put:
-            return _put(put)
+            return _convert_put(put)
         case recorded.RangeRequest() as read:
-            return _range(read)
+            return _convert_range(read)
         case recorded.TxnRequest() as txn:
-            return _txn(txn)
+            return _convert_txn(txn)
         case recorded.DeleteRangeRequest() as delete:
-            return _delete_range(delete)
+            return _convert_delete_range(delete)
         case recorded.CompactionRequest(revision, physical):
             return store.CompactionRequest(revision, physical)
         case recorded.LeaseGrantRequest(ttl, id_):
@@ -59,14 +59,14 @@ def request_of(exchange: Exchange) -> Request:
             return store.LeaseLeasesRequest()
 
 
-def _range(request: recorded.RangeRequest) -> store.RangeRequest:
+def _convert_range(request: recorded.RangeRequest) -> store.RangeRequest:
     return store.RangeRequest(
-        _bytes(request.key),
-        _bytes(request.range_end),
+        _encode(request.key),
+        _encode(request.range_end),
         request.limit,
         request.revision,
-        _number(request.sort_order, store.SortOrder),
-        _number(request.sort_target, store.SortTarget),
+        _convert_enum(request.sort_order, store.SortOrder),
+        _convert_enum(request.sort_target, store.SortTarget),
         request.serializable,
         request.keys_only,
         request.count_only,
@@ -77,10 +77,10 @@ def _range(request: recorded.RangeRequest) -> store.RangeRequest:
     )
 
 
-def _put(request: recorded.PutRequest) -> store.PutRequest:
+def _convert_put(request: recorded.PutRequest) -> store.PutRequest:
     return store.PutRequest(
-        _bytes(request.key),
-        _bytes(request.value),
+        _encode(request.key),
+        _encode(request.value),
         request.lease,
         request.prev_kv,
         request.ignore_value,
@@ -88,105 +88,111 @@ def _put(request: recorded.PutRequest) -> store.PutRequest:
     )
 
 
-def _delete_range(request: recorded.DeleteRangeRequest) -> store.DeleteRangeRequest:
-    return store.DeleteRangeRequest(_bytes(request.key), _bytes(request.range_end), request.prev_kv)
+def _convert_delete_range(request: recorded.DeleteRangeRequest) -> store.DeleteRangeRequest:
+    return store.DeleteRangeRequest(_encode(request.key), _encode(request.range_end), request.prev_kv)
 
 
-def _txn(request: recorded.TxnRequest) -> store.TxnRequest:
+def _convert_txn(request: recorded.TxnRequest) -> store.TxnRequest:
     return store.TxnRequest(
-        tuple(_compare(compare) for compare in request.compare),
-        tuple(_operation(operation) for operation in request.success),
-        tuple(_operation(operation) for operation in request.failure),
+        tuple(_convert_compare(compare) for compare in request.compare),
+        tuple(_convert_operation(operation) for operation in request.success),
+        tuple(_convert_operation(operation) for operation in request.failure),
     )
 
 
-def _compare(compare: recorded.Compare) -> store.Compare:
+def _convert_compare(compare: recorded.Compare) -> store.Compare:
     return store.Compare(
-        _number(compare.result, store.CompareResult),
-        _number(compare.target, store.CompareTarget),
-        _bytes(compare.key),
+        _convert_enum(compare.result, store.CompareResult),
+        _convert_enum(compare.target, store.CompareTarget),
+        _encode(compare.key),
         compare.version,
         compare.create_revision,
         compare.mod_revision,
-        _bytes(compare.value),
+        _encode(compare.value),
         compare.lease,
-        _bytes(compare.range_end),
+        _encode(compare.range_end),
     )
 
 
-def _operation(operation: recorded.RequestOp) -> RequestOp:
+def _convert_operation(operation: recorded.RequestOp) -> RequestOp:
     """Convert the member of the union that is set, if any. Of several, protobuf takes the last."""
     if operation.request_txn is not None:
-        return _txn(operation.request_txn)
+        return _convert_txn(operation.request_txn)
     if operation.request_delete_range is not None:
-        return _delete_range(operation.request_delete_range)
+        return _convert_delete_range(operation.request_delete_range)
     if operation.request_put is not None:
-        return _put(operation.request_put)
-    return None if operation.request_range is None else _range(operation.request_range)
+        return _convert_put(operation.request_put)
+    return None if operation.request_range is None else _convert_range(operation.request_range)
 
 
 # ---- responses
 
 
-def response_of(exchange: Exchange) -> Response | None:
+def convert_response(exchange: Exchange) -> Response | None:
     """Return the response of a line, or None if it has none."""
     return None if exchange.resp is None else _RESPONSES[type(exchange)](exchange.resp)
 
 
-def _header(header: recorded.Header | None) -> ResponseHeader | None:
+def _convert_header(header: recorded.Header | None) -> ResponseHeader | None:
     return None if header is None else ResponseHeader(header.revision)
 
 
-def _pair(kv: recorded.KeyValue) -> KeyValue:
-    return KeyValue(_bytes(kv.key), kv.create_revision, kv.mod_revision, kv.version, _bytes(kv.value), kv.lease)
+def _convert_pair(kv: recorded.KeyValue) -> KeyValue:
+    return KeyValue(_encode(kv.key), kv.create_revision, kv.mod_revision, kv.version, _encode(kv.value), kv.lease)
 
 
-def _range_response(response: recorded.RangeResponse) -> store.RangeResponse:
-    return store.RangeResponse(_header(response.header), tuple([_pair(kv) for kv in response.kvs]), response.more, response.count)
+def _convert_range_response(response: recorded.RangeResponse) -> store.RangeResponse:
+    return store.RangeResponse(
+        _convert_header(response.header), tuple([_convert_pair(kv) for kv in response.kvs]), response.more, response.count
+    )
 
 
-def _put_response(response: recorded.PutResponse) -> store.PutResponse:
-    return store.PutResponse(_header(response.header), None if response.prev_kv is None else _pair(response.prev_kv))
+def _convert_put_response(response: recorded.PutResponse) -> store.PutResponse:
+    return store.PutResponse(
+        _convert_header(response.header), None if response.prev_kv is None else _convert_pair(response.prev_kv)
+    )
 
 
-def _delete_range_response(response: recorded.DeleteRangeResponse) -> store.DeleteRangeResponse:
-    return store.DeleteRangeResponse(_header(response.header), response.deleted, tuple([_pair(kv) for kv in response.prev_kvs]))
+def _convert_delete_range_response(response: recorded.DeleteRangeResponse) -> store.DeleteRangeResponse:
+    return store.DeleteRangeResponse(
+        _convert_header(response.header), response.deleted, tuple([_convert_pair(kv) for kv in response.prev_kvs])
+    )
 
 
-def _txn_response(response: recorded.TxnResponse) -> store.TxnResponse:
-    responses = tuple([_operation_response(inner) for inner in response.responses])
-    return store.TxnResponse(_header(response.header), response.succeeded, responses)
+def _convert_txn_response(response: recorded.TxnResponse) -> store.TxnResponse:
+    responses = tuple([_convert_operation_response(inner) for inner in response.responses])
+    return store.TxnResponse(_convert_header(response.header), response.succeeded, responses)
 
 
-def _operation_response(response: recorded.ResponseOp) -> ResponseOp:
+def _convert_operation_response(response: recorded.ResponseOp) -> ResponseOp:
     """Convert the member of the union that is set. An empty union counts as an empty range without a header."""
     if response.response_txn is not None:
-        return _txn_response(response.response_txn)
+        return _convert_txn_response(response.response_txn)
     if response.response_delete_range is not None:
-        return _delete_range_response(response.response_delete_range)
+        return _convert_delete_range_response(response.response_delete_range)
     if response.response_put is not None:
-        return _put_response(response.response_put)
-    return _range_response(response.response_range or recorded.RangeResponse())
+        return _convert_put_response(response.response_put)
+    return _convert_range_response(response.response_range or recorded.RangeResponse())
 
 
-def _time_to_live_response(response: recorded.LeaseTimeToLiveResponse) -> store.LeaseTimeToLiveResponse:
+def _convert_time_to_live_response(response: recorded.LeaseTimeToLiveResponse) -> store.LeaseTimeToLiveResponse:
     return store.LeaseTimeToLiveResponse(
-        _header(response.header), response.id, response.ttl, response.granted_ttl, tuple(map(_bytes, response.keys))
+        _convert_header(response.header), response.id, response.ttl, response.granted_ttl, tuple(map(_encode, response.keys))
     )
 
 
 _RESPONSES: dict[type[Exchange], Callable[[Any], Response]] = {
-    recorded.Range: _range_response,
-    recorded.Put: _put_response,
-    recorded.DeleteRange: _delete_range_response,
-    recorded.Txn: _txn_response,
-    recorded.Compact: lambda it: store.CompactionResponse(_header(it.header)),
-    recorded.LeaseGrant: lambda it: store.LeaseGrantResponse(_header(it.header), it.id, it.ttl),
-    recorded.LeaseRevoke: lambda it: store.LeaseRevokeResponse(_header(it.header)),
-    recorded.LeaseKeepAlive: lambda it: store.LeaseKeepAliveResponse(_header(it.header), it.id, it.ttl),
-    recorded.LeaseTimeToLive: _time_to_live_response,
+    recorded.Range: _convert_range_response,
+    recorded.Put: _convert_put_response,
+    recorded.DeleteRange: _convert_delete_range_response,
+    recorded.Txn: _convert_txn_response,
+    recorded.Compact: lambda it: store.CompactionResponse(_convert_header(it.header)),
+    recorded.LeaseGrant: lambda it: store.LeaseGrantResponse(_convert_header(it.header), it.id, it.ttl),
+    recorded.LeaseRevoke: lambda it: store.LeaseRevokeResponse(_convert_header(it.header)),
+    recorded.LeaseKeepAlive: lambda it: store.LeaseKeepAliveResponse(_convert_header(it.header), it.id, it.ttl),
+    recorded.LeaseTimeToLive: _convert_time_to_live_response,
     recorded.LeaseLeases: lambda it: store.LeaseLeasesResponse(
-        _header(it.header), tuple(store.LeaseStatus(lease.id) for lease in it.leases)
+        _convert_header(it.header), tuple(store.LeaseStatus(lease.id) for lease in it.leases)
     ),
 }
 
@@ -194,16 +200,16 @@ _RESPONSES: dict[type[Exchange], Callable[[Any], Response]] = {
 # ---- watches
 
 
-def watch_request_of(step: Step) -> store.WatchRequest | None:
+def convert_watch_request(step: Step) -> store.WatchRequest | None:
     """Return the request that a step sends on the watch stream, if any."""
     match step:
         case recorded.Create(req=create):
             return store.WatchCreateRequest(
-                _bytes(create.key),
-                _bytes(create.range_end),
+                _encode(create.key),
+                _encode(create.range_end),
                 create.start_revision,
                 create.progress_notify,
-                tuple(_number(name, store.FilterType) for name in create.filters),
+                tuple(_convert_enum(name, store.FilterType) for name in create.filters),
                 create.prev_kv,
                 create.watch_id,
                 create.fragment,
@@ -215,20 +221,20 @@ def watch_request_of(step: Step) -> store.WatchRequest | None:
     return None
 
 
-def watch_response_of(response: recorded.WatchResponse) -> store.WatchResponse:
+def convert_watch_response(response: recorded.WatchResponse) -> store.WatchResponse:
     """Convert a response that has arrived on the watch stream."""
     return store.WatchResponse(
-        _header(response.header),
+        _convert_header(response.header),
         response.watch_id,
         response.created,
         response.canceled,
         response.compact_revision,
         response.cancel_reason,
         response.fragment,
-        tuple([_event(event) for event in response.events]),
+        tuple([_convert_event(event) for event in response.events]),
     )
 
 
-def _event(event: recorded.WatchEvent) -> Event:
-    previous = None if event.prev_kv is None else _pair(event.prev_kv)
-    return Event(EventType[event.type], _pair(event.kv), previous)
+def _convert_event(event: recorded.WatchEvent) -> Event:
+    previous = None if event.prev_kv is None else _convert_pair(event.prev_kv)
+    return Event(EventType[event.type], _convert_pair(event.kv), previous)

@@ -21,38 +21,38 @@ class Difference(NamedTuple):
     seen: str
 
 
-def first_difference(expected: object, got: object, field: str) -> Difference | None:
+def find_first_difference(expected: object, got: object, field: str) -> Difference | None:
     """Return the first field in which the two differ, in the order of fields, or None if they are equal."""
     if expected == got and type(expected) is type(got):
         return None
     if isinstance(expected, tuple) and isinstance(got, tuple) and type(expected) is type(got):
         if type(expected) is tuple:
-            return _in_list(expected, got, field)
-        for name, one, other in zip(_fields(expected), expected, got, strict=True):
-            found = first_difference(one, other, f"{field}.{NAMES.get(name, name)}")
+            return _compare_lists(expected, got, field)
+        for name, one, other in zip(_get_field_names(expected), expected, got, strict=True):
+            found = find_first_difference(one, other, f"{field}.{NAMES.get(name, name)}")
             if found is not None:
                 return found
-    return Difference(field, shown(expected), shown(got))
+    return Difference(field, format_value(expected), format_value(got))
 
 
-def _in_list(expected: tuple[object, ...], got: tuple[object, ...], field: str) -> Difference | None:
+def _compare_lists(expected: tuple[object, ...], got: tuple[object, ...], field: str) -> Difference | None:
     for index, (one, other) in enumerate(zip(expected, got, strict=False)):
         member = OPERATIONS.get(type(one)) if type(one) is type(other) else None
-        found = first_difference(one, other, f"{field}[{index}]" + (f".{member}" if member else ""))
+        found = find_first_difference(one, other, f"{field}[{index}]" + (f".{member}" if member else ""))
         if found is not None:
             return found
     index = min(len(expected), len(got))
     one = expected[index : index + 1]
     other = got[index : index + 1]
-    return Difference(f"{field}[{index}]", shown(*one) if one else NOTHING, shown(*other) if other else NOTHING)
+    return Difference(f"{field}[{index}]", format_value(*one) if one else NOTHING, format_value(*other) if other else NOTHING)
 
 
-def _fields(value: tuple[object, ...]) -> tuple[str, ...]:
+def _get_field_names(value: tuple[object, ...]) -> tuple[str, ...]:
     names: tuple[str, ...] = getattr(value, "_fields")  # noqa: B009
     return names
 
 
-def shown(value: object) -> str:
+def format_value(value: object) -> str:
     """Format a value nearly as in the file."""
     if value is None:
         return NOTHING
@@ -61,8 +61,12 @@ def shown(value: object) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, tuple) and type(value) is not tuple:
-        fields = (f"{NAMES.get(name, name)}: {shown(item)}" for name, item in zip(_fields(value), value, strict=True) if item)
+        fields = (
+            f"{NAMES.get(name, name)}: {format_value(item)}"
+            for name, item in zip(_get_field_names(value), value, strict=True)
+            if item
+        )
         return "{" + ", ".join(fields) + "}"
     if isinstance(value, tuple):
-        return "[" + ", ".join(map(shown, value)) + "]"
+        return "[" + ", ".join(map(format_value, value)) + "]"
     return str(value)

@@ -21,7 +21,7 @@ import msgspec
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import LineDecoder, first_line, read_blocks
+from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.store.answers.recorded import Case, Exchange, FirstLine, Recording, Step
 from kubeproof.impl.store import Version
@@ -51,7 +51,7 @@ class AnswersReader:
     def __init__(self, path: str, blocks: Iterator[bytes], limits: Limits) -> None:
         self._path = path
         self._limits = limits
-        self.recording, self._blocks = _opened(path, blocks)
+        self.recording, self._blocks = _read_header(path, blocks)
 
     def blocks(self) -> Iterator[Block]:
         """Read blocks: the number of the first line, and the event of each line (None: a blank line)."""
@@ -63,13 +63,13 @@ class AnswersReader:
         overlay = _OVERLAY.fullmatch(Path(self._path).name)
         if self.recording.operations is None:
             steps = LineDecoder[Step](self._path, Step, line=2)
-            yield from _counted(steps, self._blocks, "steps", self.recording.steps)
+            yield from _read_numbered(steps, self._blocks, "steps", self.recording.steps)
         elif overlay is None:
-            yield from _exchanges(self._path, self.recording, self._blocks)
+            yield from _read_exchanges(self._path, self.recording, self._blocks)
         else:
-            yield from self._laid_over(self._base(overlay[1]))
+            yield from self._merge_overlay(self._find_base(overlay[1]))
 
-    def _base(self, name: str) -> Path:
+    def _find_base(self, name: str) -> Path:
         """Find the trace that an overlay belongs to, in the same folder."""
         for ending in (".ndjson.gz", ".ndjson"):
             base = Path(self._path).with_name(name + ending)
@@ -77,14 +77,14 @@ class AnswersReader:
                 return base
         raise InvalidInput(self._path, None, f"expected the trace {name}.ndjson.gz in the overlay's folder")
 
-    def _laid_over(self, base: Path) -> Iterator[Block]:
+    def _merge_overlay(self, base: Path) -> Iterator[Block]:
         """Read the trace with the overlay's exchanges substituted, one exchange per block."""
-        replacements = self._overlay()
-        recording, blocks = _opened(str(base), read_blocks(str(base), self._limits))
+        replacements = self._read_overlay()
+        recording, blocks = _read_header(str(base), read_blocks(str(base), self._limits))
         assert self.recording is not None
         if recording is None or (recording.name, recording.operations) != (self.recording.name, self.recording.operations):
             raise InvalidInput(self._path, 1, f"meta.name, meta.operations: expected those of {base.name}")
-        for first, exchanges in _exchanges(str(base), recording, blocks):
+        for first, exchanges in _read_exchanges(str(base), recording, blocks):
             for line, exchange in enumerate(exchanges, first):
                 if exchange is None:
                     continue
@@ -98,10 +98,10 @@ class AnswersReader:
         for number, (line, _) in replacements.items():
             raise InvalidInput(self._path, line, f"i: expected the number of a request in {base.name}, got {number}")
 
-    def _overlay(self) -> dict[int | None, tuple[int, Exchange]]:
+    def _read_overlay(self) -> dict[int | None, tuple[int, Exchange]]:
         """Read the overlay's lines, by the number of the request."""
         replacements: dict[int | None, tuple[int, Exchange]] = {}
-        for first, exchanges in _decoded(LineDecoder[Exchange](self._path, Exchange, line=2), self._blocks):
+        for first, exchanges in _decode_blocks(LineDecoder[Exchange](self._path, Exchange, line=2), self._blocks):
             for line, exchange in enumerate(exchanges, first):
                 if exchange is None:
                     continue
@@ -111,7 +111,7 @@ class AnswersReader:
         return replacements
 
 
-def version_of(server: str) -> Version | None:
+def parse_release_line(server: str) -> Version | None:
     """Return the release line of a server's version, or None if it is unknown. The main branch counts as the latest line."""
     unreleased = _UNRELEASED.match(server)
     is_main = server.split(maxsplit=1)[:1] == ["main"]
@@ -120,9 +120,9 @@ def version_of(server: str) -> Version | None:
     return _RELEASE_LINES.get(".".join(server.split(".")[:2]))
 
 
-def _opened(path: str, blocks: Iterator[bytes]) -> tuple[Recording | None, Iterable[bytes]]:
+def _read_header(path: str, blocks: Iterator[bytes]) -> tuple[Recording | None, Iterable[bytes]]:
     """Return the header (None if the first line is a case already), and the lines to check."""
-    line, head, rest = first_line(blocks)
+    line, head, rest = split_first_line(blocks)
     before = b"\n" * (line - 1)
     if _is_case(head):
         return None, chain((before + head + b"\n",), rest)
@@ -132,7 +132,7 @@ def _opened(path: str, blocks: Iterator[bytes]) -> tuple[Recording | None, Itera
     recording = first.meta
     if recording.operations is None and recording.steps is None:
         raise InvalidInput(path, 1, "meta: expected operations (of requests) or steps (of watches), got neither")
-    if version_of(recording.server) is None:
+    if parse_release_line(recording.server) is None:
         known = ", ".join(_RELEASE_LINES)
         raise InvalidInput(path, 1, f"meta.server: expected a version of {known}, got {recording.server[:40]!r}")
     return recording, chain((before,), rest) if before else rest
@@ -152,29 +152,29 @@ def _is_case(line: bytes) -> bool:
     return True
 
 
-def _decoded(decoder: LineDecoder[Numbered], blocks: Iterable[bytes]) -> Iterator[tuple[int, list[Numbered | None]]]:
+def _decode_blocks(decoder: LineDecoder[Numbered], blocks: Iterable[bytes]) -> Iterator[tuple[int, list[Numbered | None]]]:
     for block in blocks:
         yield from decoder.decode(block)
 
 
-def _exchanges(path: str, recording: Recording, blocks: Iterable[bytes]) -> Iterator[tuple[int, list[Exchange | None]]]:
-    return _counted(LineDecoder[Exchange](path, Exchange, line=2), blocks, "operations", recording.operations)
+def _read_exchanges(path: str, recording: Recording, blocks: Iterable[bytes]) -> Iterator[tuple[int, list[Exchange | None]]]:
+    return _read_numbered(LineDecoder[Exchange](path, Exchange, line=2), blocks, "operations", recording.operations)
 
 
-def _counted(
+def _read_numbered(
     decoder: LineDecoder[Numbered], blocks: Iterable[bytes], name: str, expected: int | None
 ) -> Iterator[tuple[int, list[Numbered | None]]]:
     """Yield the events of a trace, which must be numbered from 0. Raises Incomplete if there are fewer than `expected`."""
     count = 0
     try:
-        for first, events in _decoded(decoder, blocks):
+        for first, events in _decode_blocks(decoder, blocks):
             for line, event in enumerate(events, first):
                 if event is None:
                     continue
                 if event.i != count:
                     yield first, events[: line - first]
                     raise InvalidInput(
-                        decoder.name, line, f"i: expected {count}, the number of the {_CALLED[name]}, got {event.i}"
+                        decoder.name, line, f"i: expected {count}, the number of the {_ITEM_NAMES[name]}, got {event.i}"
                     )
                 count += 1
             yield first, events
@@ -183,9 +183,9 @@ def _counted(
             raise
     if expected is not None and count < expected:
         missing = expected - count
-        raise Incomplete(f"interrupted: the last {missing:,} of {expected:,} {_CALLED[name]}s are missing (meta.{name})")
+        raise Incomplete(f"interrupted: the last {missing:,} of {expected:,} {_ITEM_NAMES[name]}s are missing (meta.{name})")
     if count != expected:
-        raise InvalidInput(decoder.name, None, f"expected {expected} {_CALLED[name]}s (meta.{name}), got {count}")
+        raise InvalidInput(decoder.name, None, f"expected {expected} {_ITEM_NAMES[name]}s (meta.{name}), got {count}")
 
 
-_CALLED = {"operations": "request", "steps": "step"}
+_ITEM_NAMES = {"operations": "request", "steps": "step"}

@@ -21,7 +21,7 @@ from kubeproof.impl.store.requests import (
 _OF_LEASES = (LeaseGrantResponse, LeaseKeepAliveResponse, LeaseLeasesResponse, LeaseTimeToLiveResponse, ErrLeaseNotFound)
 
 
-class Start:
+class InitialStateEvidence:
     """What the responses prove about the store before the first request.
 
     `was_in_use` is set if a response differs from the reference's because the store had revisions or leases. An equal one
@@ -40,8 +40,8 @@ class Start:
             self._had_no_revision |= not isinstance(expected, StoreError)  # each response has the revision
             self._had_no_lease |= isinstance(expected, _OF_LEASES)
         else:
-            has_extra_revision = _revision_of(got) > revision or _is(err, ErrCompacted)
-            has_extra_lease = _shows_lease(expected, got, err)
+            has_extra_revision = _get_revision(got) > revision or _is_error(err, ErrCompacted)
+            has_extra_lease = _has_extra_lease(expected, got, err)
             self.was_in_use = (has_extra_revision and not self._had_no_revision) or (has_extra_lease and not self._had_no_lease)
 
     def learn_from_watch(self, difference: Difference | None) -> None:
@@ -52,18 +52,18 @@ class Start:
             self.was_in_use = int(difference.seen) > int(difference.expected)
 
 
-def _shows_lease(expected: Response | StoreError, got: Response | None, err: Error | None) -> bool:
+def _has_extra_lease(expected: Response | StoreError, got: Response | None, err: Error | None) -> bool:
     """Return whether the recorded server has a lease that the reference lacks."""
     if isinstance(expected, LeaseLeasesResponse) and isinstance(got, LeaseLeasesResponse):
         return not set(got.leases) <= set(expected.leases)
     if isinstance(expected, (LeaseKeepAliveResponse, LeaseTimeToLiveResponse)) and isinstance(got, type(expected)):
         return expected.ttl <= 0 < got.ttl
-    return _is(err, ErrLeaseExist) or (isinstance(expected, ErrLeaseNotFound) and got is not None)
+    return _is_error(err, ErrLeaseExist) or (isinstance(expected, ErrLeaseNotFound) and got is not None)
 
 
-def _revision_of(response: Response | None) -> int:
+def _get_revision(response: Response | None) -> int:
     return 0 if response is None or response.header is None else response.header.revision
 
 
-def _is(err: Error | None, error: type[StoreError]) -> bool:
+def _is_error(err: Error | None, error: type[StoreError]) -> bool:
     return err is not None and err.msg == error.text

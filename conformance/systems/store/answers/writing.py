@@ -26,31 +26,31 @@ OPERATIONS = {
 """The names of messages inside transactions."""
 
 
-def as_json(message: Any) -> dict[str, Any]:
+def serialize_message(message: Any) -> dict[str, Any]:
     """Return a message as JSON data, without the fields that have their defaults."""
     pairs = zip(message._fields, message, strict=True)
     defaults = message._field_defaults
-    return {NAMES.get(name, name): _shown(_named(value, defaults.get(name))) for name, value in pairs if value}
+    return {NAMES.get(name, name): _serialize_value(_resolve_enum(value, defaults.get(name))) for name, value in pairs if value}
 
 
-def _named(value: Any, default: Any) -> Any:
+def _resolve_enum(value: Any, default: Any) -> Any:
     """Return the member of an enum if the field's default is one. Clients may also send numbers without a name."""
     return type(default)(value) if isinstance(default, IntEnum) and value in {*type(default)} else value
 
 
-def _shown(value: Any) -> Any:
+def _serialize_value(value: Any) -> Any:
     if isinstance(value, bytes):
         return value.decode("latin-1")
     if isinstance(value, IntEnum):
         return value.name
     if type(value) is tuple:
-        return [_operation(element) for element in value]
-    return as_json(value) if isinstance(value, tuple) else value
+        return [_serialize_element(element) for element in value]
+    return serialize_message(value) if isinstance(value, tuple) else value
 
 
-def _operation(element: Any) -> Any:
+def _serialize_element(element: Any) -> Any:
     """Serialize an element of a list. Those of a transaction are operations, which may be empty."""
     if element is None:
         return {}
     name = OPERATIONS.get(type(element))
-    return {name: as_json(element)} if name else _shown(element)
+    return {name: serialize_message(element)} if name else _serialize_value(element)

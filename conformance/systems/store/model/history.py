@@ -50,7 +50,7 @@ class History(NamedTuple):
 
     def at(self, revision: int) -> Contents:
         """Return the store's contents at a main revision."""
-        return contents([change for change in self.changes if change.revision[0] <= revision])
+        return compute_contents([change for change in self.changes if change.revision[0] <= revision])
 
     def since(self, revision: int) -> tuple[Change, ...]:
         """Return the changes from a main revision on."""
@@ -61,25 +61,25 @@ class _Rejected(Exception):
     """An operation is rejected, and with it its whole transaction."""
 
 
-def contents(changes: Sequence[Change]) -> Contents:
+def compute_contents(changes: Sequence[Change]) -> Contents:
     """Return the contents after these changes, in the order of keys."""
     last = {change.record.key: change.record for change in changes}
     return {key: last[key] for key in sorted(last) if not is_tombstone(last[key])}
 
 
 @lru_cache(maxsize=1 << 16)
-def history(log: Log) -> History:
+def compute_history(log: Log) -> History:
     """Return the history that a log produces."""
-    return extended(history(log[:-1]), log[-1]) if log else History()
+    return extend_history(compute_history(log[:-1]), log[-1]) if log else History()
 
 
-def extended(past: History, request: Request) -> History:
+def extend_history(past: History, request: Request) -> History:
     """Return the history after one more entry. A rejected one changes nothing."""
     match request:
         case PutRequest() | DeleteRangeRequest():
-            return _txn(past, (request,))
+            return _apply_txn(past, (request,))
         case TxnRequest():
-            return _txn(past, request.success if holds(past, request) else request.failure)
+            return _apply_txn(past, request.success if holds(past, request) else request.failure)
         case CompactionRequest(revision):
             compacts = past.compact_revision < revision <= past.revision
             return past._replace(compact_revision=revision) if compacts else past
@@ -88,7 +88,7 @@ def extended(past: History, request: Request) -> History:
             return past if granted else past._replace(leases=(*past.leases, (id_, ttl, 0)))
         case LeaseRevokeRequest(id_):
             keys = [record.key for record in past.at(past.revision).values() if record.lease == id_]
-            revoked = _txn(past, tuple(map(DeleteRangeRequest, keys)))
+            revoked = _apply_txn(past, tuple(map(DeleteRangeRequest, keys)))
             return revoked._replace(leases=tuple(lease for lease in past.leases if lease[0] != id_))
         case LeaseCheckpointRequest(checkpoints):
             remaining = dict(checkpoints)
@@ -102,21 +102,21 @@ def holds(past: History, request: TxnRequest) -> bool:
     return all(now.get(compare.key, KeyValue(compare.key)).mod_revision == compare.mod_revision for compare in request.compare)
 
 
-def _txn(past: History, operations: tuple[RequestOp, ...]) -> History:
+def _apply_txn(past: History, operations: tuple[RequestOp, ...]) -> History:
     """Apply all operations at the next revision, or none of them."""
     made: list[Change] = []
     try:
         for operation in operations:
-            made += _changes(past, made, operation)
+            made += _compute_changes(past, made, operation)
     except _Rejected:
         return past
     revision = past.revision + 1 if made else past.revision
     return past._replace(revision=revision, changes=(*past.changes, *made))
 
 
-def _changes(past: History, made: Sequence[Change], operation: RequestOp) -> list[Change]:
+def _compute_changes(past: History, made: Sequence[Change], operation: RequestOp) -> list[Change]:
     """Return the changes of an operation, after the changes `made` earlier in its transaction."""
-    now = contents((*past.changes, *made))
+    now = compute_contents((*past.changes, *made))
     main = past.revision + 1
     match operation:
         case PutRequest(key, value, lease, ignore_value=keeps):

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.systems.store.model import menu
-from kubeproof.conformance.systems.store.model.history import Log, history
+from kubeproof.conformance.systems.store.model.history import Log, compute_history
 from kubeproof.conformance.systems.store.model.member import Entry, Fetch, ReadIndex
 from kubeproof.impl.store.requests import CompactionRequest, Request
 
@@ -37,10 +37,10 @@ class LogComponent:
 
     def events(self, state: Proposed) -> Iterator[Event]:
         """Yield an event for each request and each compaction that may be proposed."""
-        yield from (Event(PROPOSE, request, PROPOSALS) for request in self.proposals(state.log))
-        yield from (Event(COMPACT, request, COMPACTIONS) for request in menu.compactions(history(state.log)))
+        yield from (Event(PROPOSE, request, PROPOSALS) for request in self.list_proposals(state.log))
+        yield from (Event(COMPACT, request, COMPACTIONS) for request in menu.generate_compactions(compute_history(state.log)))
 
-    def proposals(self, _: Log) -> Iterable[Request]:
+    def list_proposals(self, _: Log) -> Iterable[Request]:
         """Return the possible next entries, except compactions."""
         return self.requests
 
@@ -62,11 +62,11 @@ class LogComponent:
 class Script(LogComponent):
     """Proposes the requests in order, repeatedly, so that each revision has the same changes in all runs."""
 
-    def proposals(self, log: Log) -> Iterable[Request]:
+    def list_proposals(self, log: Log) -> Iterable[Request]:
         """Yield the next of the requests."""
         written = sum(not isinstance(entry, CompactionRequest) for entry in log)
-        yield self.first(written + 1)[-1]
+        yield self.list_first(written + 1)[-1]
 
-    def first(self, count: int) -> Log:
+    def list_first(self, count: int) -> Log:
         """Return the first `count` requests, as a log without compactions."""
         return tuple(self.requests[number % len(self.requests)] for number in range(count))

@@ -94,7 +94,7 @@ class MemberComponent:
         """Return a member with an empty store."""
         return Member(Server.start(self.options).export(NOW_MS))
 
-    def server(self, state: Member) -> Server:
+    def restore_server(self, state: Member) -> Server:
         """Return a mutable server with this state."""
         return Server.restore(self.options, state.server, NOW_MS)
 
@@ -118,22 +118,22 @@ class MemberComponent:
         if event == REPLAY:
             return None if state.is_replayed else self._apply(state, state.log[state.applied], labels.REPLAYED, asked=False)
         if event == CRASH:
-            return self._restarted(state)
+            return self._restart(state)
         if event == COMMIT:
-            return self._changed(state, lambda server: server.backend.commit(), labels.COMMITTED)
+            return self._call_server(state, lambda server: server.backend.commit(), labels.COMMITTED)
         if event == REMOVE:
-            return self._changed(state, lambda server: remove_batch(server.store), labels.REMOVED)
+            return self._call_server(state, lambda server: remove_batch(server.store), labels.REMOVED)
         if event == TELL:
             read_index = Message(self.log, ReadIndex(len(state.log)), synchronous=True)
             return Step(state, (read_index,), (labels.TOLD,)) if state.is_replayed else None
-        return self._read(state, self._range(event))
+        return self._read(state, self._make_read_request(event))
 
     def receive(self, state: Member, entry: Entry) -> Step | None:
         """Append the next entry to the member's log, and apply it."""
         return self._apply(state._replace(log=(*state.log, entry.request)), entry.request, labels.APPLIED, asked=self.asked)
 
     def _apply(self, state: Member, request: Request, label: str, *, asked: bool) -> Step:
-        server = self.server(state)
+        server = self.restore_server(state)
         try:
             applied = server.apply(state.applied + 1, request, NOW_MS, asked)
         except StorePanic as panic:
@@ -145,28 +145,28 @@ class MemberComponent:
             step_labels.append(labels.SCHEDULED)
         return Step(state._replace(server=server.export(NOW_MS)), labels=tuple(step_labels))
 
-    def _restarted(self, state: Member) -> Step:
+    def _restart(self, state: Member) -> Step:
         """Restart with the committed data only. A step has at most one sync point, so a crash within it leaves no other state."""
         committed = state.server.committed
         server = Server.start(self.options, Backend(self.options.batch_limit, committed))
         within = (labels.CRASHED_WITHIN_COMPACTION,) if is_compacting(committed) else ()
         return Step(state._replace(server=server.export(NOW_MS)), labels=(labels.CRASHED, *within))
 
-    def _changed(self, state: Member, call: Callable[[Server], object], label: str) -> Step | None:
+    def _call_server(self, state: Member, call: Callable[[Server], object], label: str) -> Step | None:
         """Apply a call to the server. Returns None if it changes nothing."""
-        server = self.server(state)
+        server = self.restore_server(state)
         call(server)
         after = server.export(NOW_MS)
         return None if after == state.server else Step(state._replace(server=after), labels=(label,))
 
-    def _range(self, event: Event) -> RangeRequest:
+    def _make_read_request(self, event: Event) -> RangeRequest:
         if event == SORT:
             return RangeRequest(ALL_KEYS, TO_THE_END, sort_target=UNKNOWN_SORT_TARGET)
         assert isinstance(event.argument, int)
         return RangeRequest(ALL_KEYS, TO_THE_END, revision=event.argument)
 
     def _read(self, state: Member, request: RangeRequest) -> Step:
-        server = self.server(state)
+        server = self.restore_server(state)
         past = 0 < request.revision < state.server.revision
         try:
             server.check(request)

@@ -60,7 +60,7 @@ KEEP_VALUE = TxnRequest(success=(DeleteRangeRequest(KEYS[0], FROM_KEY), PutReque
 """Delete all keys from the first one on, and put the first one with its existing value."""
 
 
-def compactions(past: History) -> Iterator[Request]:
+def generate_compactions(past: History) -> Iterator[Request]:
     """Yield the compactions that would be accepted, except that at the revision of the empty store."""
     yield from map(CompactionRequest, range(max(FIRST, past.compact_revision + 1), past.revision + 1))
 

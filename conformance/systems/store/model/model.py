@@ -36,13 +36,13 @@ class StoreSystem:
         if isinstance(state, Member):
             yield from self.members[component].events(state)
         else:
-            yield from self.log.events(_proposed(state))
+            yield from self.log.events(_cast_to_log(state))
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
         """Apply an event. Returns None if it is disabled."""
         if isinstance(state, Member):
             return self.members[component].step(state, event)
-        return self.log.step(_proposed(state), event)
+        return self.log.step(_cast_to_log(state), event)
 
     def receive(self, component: int, state: Local, message: Message) -> Step | None:
         """Apply a message. All messages are synchronous calls of the log and its responses."""
@@ -51,7 +51,7 @@ class StoreSystem:
             assert isinstance(body, Entry)
             return self.members[component].receive(state, body)
         assert isinstance(body, Fetch | ReadIndex)
-        return self.log.receive(_proposed(state), body)
+        return self.log.receive(_cast_to_log(state), body)
 
 
 def model(
@@ -89,7 +89,7 @@ def model(
     """
     if not 1 <= keys <= len(menu.KEYS):
         raise InvalidInput("size", None, f"keys: expected 1 to {len(menu.KEYS)}, got {keys}")
-    options = Options(compaction_batch_limit=batch, bugs=switched_on(bugs))
+    options = Options(compaction_batch_limit=batch, bugs=select_store_bugs(bugs))
     requests: list[Request] = [PutRequest(key, menu.VALUE) for key in menu.KEYS[:keys]]
     requests.append(DeleteRangeRequest(menu.KEYS[0]))
     if compares:
@@ -120,7 +120,7 @@ def model(
         witnesses.append(properties.AN_INTERRUPTED_COMPACTION)
     if compactions and members > 1:
         witnesses.append(properties.MEMBERS_APART)
-    invariants = properties.always(options)
+    invariants = properties.make_invariants(options)
     omitted = {
         "members_agree": members == 1,
         "one_change_of_a_key": any_changes,
@@ -133,7 +133,7 @@ def model(
                 MemberComponent(options, number, members, asked=number == 0, crashes=crashes > 0, sorts=unknown_sort)
                 for number in range(members)
             ),
-            LogComponent(tuple(_accepted(options, requests))),
+            LogComponent(tuple(_filter_accepted(options, requests))),
         ),
         (*(f"member {number}" for number in range(members)), "log"),
         messages_max=0,
@@ -162,7 +162,7 @@ def describe(value: object) -> str:
     return "checks whether it has the complete log"
 
 
-def _accepted(options: Options, requests: Collection[Request]) -> Iterator[Request]:
+def _filter_accepted(options: Options, requests: Collection[Request]) -> Iterator[Request]:
     """Yield the requests that a server does not reject before consensus."""
     server = Server(options)
     for request in requests:
@@ -173,12 +173,12 @@ def _accepted(options: Options, requests: Collection[Request]) -> Iterator[Reque
         yield request
 
 
-def _proposed(state: Local) -> Proposed:
+def _cast_to_log(state: Local) -> Proposed:
     assert isinstance(state, Proposed)
     return state
 
 
-def switched_on(names: Collection[str]) -> Bugs:
+def select_store_bugs(names: Collection[str]) -> Bugs:
     """Return the bugs with these names. Raises InvalidInput for an unknown name."""
     require_known("bugs", names, KNOWN_BUGS)
     return Bugs(**dict.fromkeys(names, True))

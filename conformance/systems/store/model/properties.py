@@ -13,7 +13,7 @@ from collections import Counter
 from dataclasses import dataclass
 
 from kubeproof.conformance.explore.system import Local, Property
-from kubeproof.conformance.systems.store.model.history import History, history
+from kubeproof.conformance.systems.store.model.history import History, compute_history
 from kubeproof.conformance.systems.store.model.member import ALL_KEYS, NOW_MS, Member, is_compacting
 from kubeproof.impl.store import Options, Server, StoreError, StorePanic, hash_kv
 
@@ -24,11 +24,11 @@ class Comparison:
 
     options: Options
 
-    def lives(self, state: Local) -> bool:
+    def has_not_panicked(self, state: Local) -> bool:
         """The member has not panicked."""
         return not isinstance(state, Member) or not state.panic
 
-    def one_change(self, state: Local) -> bool:
+    def has_one_change_per_key(self, state: Local) -> bool:
         """No two records of a key have the same main revision."""
         if not isinstance(state, Member):
             return True
@@ -39,16 +39,16 @@ class Comparison:
         """The current and the compacted revision are those of the log."""
         if not isinstance(state, Member):
             return True
-        expected = _made(state)
+        expected = _compute_expected_history(state)
         return (state.server.revision, state.server.compact_revision) == (expected.revision, expected.compact_revision)
 
-    def reads(self, state: Local) -> bool:
+    def has_correct_reads(self, state: Local) -> bool:
         """A read returns the contents of its revision, past ones included. Reads before the compacted revision are rejected."""
         if not isinstance(state, Member) or state.panic:
             return True
-        server = self._server(state)
-        expected = _made(state)
-        return all(_read(server, revision) == _expected(expected, revision) for revision in range(1, expected.revision + 2))
+        server = self._restore_server(state)
+        expected = _compute_expected_history(state)
+        return all(_read(server, revision) == _predict_read(expected, revision) for revision in range(1, expected.revision + 2))
 
     def has_history(self, state: Local) -> bool:
         """Every change from the compacted revision on can be sent to a watcher."""
@@ -56,7 +56,7 @@ class Comparison:
             return True
         since = max(1, state.server.compact_revision)
         try:
-            return tuple(self._server(state).store.records_since(since)) == _made(state).since(since)
+            return tuple(self._restore_server(state).store.records_since(since)) == _compute_expected_history(state).since(since)
         except KeyError:
             return False
 
@@ -64,7 +64,10 @@ class Comparison:
         """The leases are those granted by the log, with the remaining time of its checkpoints."""
         if not isinstance(state, Member):
             return True
-        return tuple((lease.id, lease.ttl, lease.remaining_ttl) for lease in state.server.leases) == _made(state).leases
+        return (
+            tuple((lease.id, lease.ttl, lease.remaining_ttl) for lease in state.server.leases)
+            == _compute_expected_history(state).leases
+        )
 
     def agree(self, one: Local, other: Local) -> bool:
         """Members that have applied the same entries have the same revision and hash."""
@@ -72,14 +75,14 @@ class Comparison:
             return True
         if one.server.revision != other.server.revision:
             return False
-        return hash_kv(self._server(one).store) == hash_kv(self._server(other).store)
+        return hash_kv(self._restore_server(one).store) == hash_kv(self._restore_server(other).store)
 
-    def _server(self, state: Member) -> Server:
+    def _restore_server(self, state: Member) -> Server:
         return Server.restore(self.options, state.server, NOW_MS)
 
 
-def _made(state: Member) -> History:
-    return history(state.log[: state.applied])
+def _compute_expected_history(state: Member) -> History:
+    return compute_history(state.log[: state.applied])
 
 
 def _read(server: Server, revision: int) -> object:
@@ -91,20 +94,20 @@ def _read(server: Server, revision: int) -> object:
         return panic
 
 
-def _expected(expected: History, revision: int) -> object:
+def _predict_read(expected: History, revision: int) -> object:
     if revision > expected.revision:
         return "ErrFutureRev"
     return "ErrCompacted" if revision < expected.compact_revision else list(expected.at(revision).values())
 
 
-def interrupted(state: Local) -> bool:
+def is_compaction_interruptible(state: Local) -> bool:
     """The member would restart in the middle of a compaction after a crash, with records already removed."""
     if not isinstance(state, Member) or not is_compacting(state.server.committed):
         return False
-    return len(state.server.committed.key) < len(_made(state).changes) and state.is_replayed
+    return len(state.server.committed.key) < len(_compute_expected_history(state).changes) and state.is_replayed
 
 
-def replays(state: Local) -> bool:
+def has_entries_to_replay(state: Local) -> bool:
     """A member has entries to replay."""
     return isinstance(state, Member) and not state.is_replayed
 
@@ -114,29 +117,35 @@ def has_past(state: Local) -> bool:
     return isinstance(state, Member) and state.server.revision > max(2, state.server.compact_revision)
 
 
-def apart(one: Local, other: Local) -> bool:
+def are_compacted_differently(one: Local, other: Local) -> bool:
     """One member has removed the compacted records, another has not yet."""
     if not isinstance(one, Member) or not isinstance(other, Member) or one.applied != other.applied:
         return False
     return one.server.compact_revision > 0 and len(one.server.written.key) != len(other.server.written.key)
 
 
-def always(options: Options) -> dict[str, Property]:
+def make_invariants(options: Options) -> dict[str, Property]:
     """Return all invariants by id."""
     comparison = Comparison(options)
     properties = (
-        Property("no_panic", "No request of a client stops a member.", comparison.lives),
-        Property("one_change_of_a_key", "A revision changes a key at most once.", comparison.one_change),
+        Property("no_panic", "No request of a client stops a member.", comparison.has_not_panicked),
+        Property("one_change_of_a_key", "A revision changes a key at most once.", comparison.has_one_change_per_key),
         Property("members_agree", "Members with the same applied index have the same revision and hash.", comparison.agree, 2),
         Property("revision_is_of_log", "The revision is that of the applied entries.", comparison.has_revision),
-        Property("reads_what_was_written", "A read at a revision returns the contents of that revision.", comparison.reads),
+        Property(
+            "reads_what_was_written", "A read at a revision returns the contents of that revision.", comparison.has_correct_reads
+        ),
         Property("history_is_kept", "Every change from the compacted revision on is recorded.", comparison.has_history),
         Property("leases_are_of_log", "Leases are those that result from the applied entries.", comparison.has_leases),
     )
     return {invariant.id: invariant for invariant in properties}
 
 
-AN_INTERRUPTED_COMPACTION = Property("an_interrupted_compaction", "A crash would interrupt a compaction.", interrupted)
-A_REPLAY = Property("a_replay", "A restarted member has entries to replay.", replays)
+AN_INTERRUPTED_COMPACTION = Property(
+    "an_interrupted_compaction", "A crash would interrupt a compaction.", is_compaction_interruptible
+)
+A_REPLAY = Property("a_replay", "A restarted member has entries to replay.", has_entries_to_replay)
 A_PAST = Property("a_past_revision", "A revision before the current one can be read.", has_past)
-MEMBERS_APART = Property("members_apart", "One member has removed records that another has yet to remove.", apart, 2)
+MEMBERS_APART = Property(
+    "members_apart", "One member has removed records that another has yet to remove.", are_compacted_differently, 2
+)

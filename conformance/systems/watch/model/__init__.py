@@ -30,11 +30,11 @@ The oracle is the result of the log (conformance/systems/store/model/history.py)
 state each client is compared with it. The properties have the same names and meanings as in models/watch.py: etcd's API
 guarantees, and further checks of its robustness tests.
 
-`progress_is_told` is checked with `any_progress`.
+`define_progress_is_told` is checked with `any_progress`.
 
-`catches_up` and `progress_is_told` are AG EF: no watch gets stuck. No progress is reported while a watch of the stream waits
-for a later revision (etcd watchable_store.go, progressIfSync). That includes a watch that was just resumed at the next
-revision.
+`define_catches_up` and `define_progress_is_told` are AG EF: no watch gets stuck. No progress is reported while a watch of the
+stream waits for a later revision (etcd watchable_store.go, progressIfSync). That includes a watch that was just resumed at
+the next revision.
 
 Exploration also reaches the witnesses: a victim, a canceled watch, one of a future revision, a stream that was lost with events
 received, progress.

@@ -33,7 +33,7 @@ class Watched(NamedTuple):
     progress: int = 0
     compacted: int = 0
 
-    def next_revision(self, start: int) -> int:
+    def compute_next_revision(self, start: int) -> int:
         """Return the revision at which a watch from `start` resumes: after the last one in an event or notification."""
         last = self.got[-1].kv.mod_revision if self.got else 0
         return max(start, last + 1, self.progress + 1)
@@ -78,7 +78,7 @@ class ClientComponent:
             assert state.member is not None
             return Step(state, (call(state.member, RequestProgress(self.number)),), (labels.REQUESTED,))
         assert isinstance(event.argument, int)
-        request = Open(self.number, tuple(self._wanted(state)))
+        request = Open(self.number, tuple(self._generate_requests(state)))
         return Step(state._replace(member=event.argument), (call(event.argument, request),), (labels.OPENED,))
 
     def receive(self, state: Client, body: Sent | Ended) -> Step:
@@ -87,16 +87,16 @@ class ClientComponent:
             return Step(state._replace(member=None), labels=(labels.ENDED,))
         response = body.response
         watches = [
-            after_response(watched, response) if is_for(request, response) and not watched.compacted else watched
+            apply_response(watched, response) if is_for(request, response) and not watched.compacted else watched
             for request, watched in zip(self.requests, state.watches, strict=True)
         ]
-        return Step(state._replace(watches=tuple(watches)), labels=(kind(response),))
+        return Step(state._replace(watches=tuple(watches)), labels=(label_response(response),))
 
-    def _wanted(self, state: Client) -> Iterator[WatchCreateRequest]:
+    def _generate_requests(self, state: Client) -> Iterator[WatchCreateRequest]:
         """Yield a request for each watch that is not canceled, from the revision at which it resumes."""
         for request, watched in zip(self.requests, state.watches, strict=True):
             if not watched.compacted:
-                yield request._replace(start_revision=watched.next_revision(request.start_revision))
+                yield request._replace(start_revision=watched.compute_next_revision(request.start_revision))
 
 
 def call(to: int, body: Hashable) -> Message:
@@ -109,7 +109,7 @@ def is_for(request: WatchCreateRequest, response: WatchResponse) -> bool:
     return response.watch_id in (request.watch_id, INVALID_WATCH_ID)
 
 
-def after_response(watched: Watched, response: WatchResponse) -> Watched:
+def apply_response(watched: Watched, response: WatchResponse) -> Watched:
     """Return the client's state of a watch after a response to it."""
     if response.events:
         return watched._replace(got=(*watched.got, *response.events), progress=0)
@@ -119,7 +119,7 @@ def after_response(watched: Watched, response: WatchResponse) -> Watched:
     return watched._replace(progress=response.header.revision)
 
 
-def kind(response: WatchResponse) -> str:
+def label_response(response: WatchResponse) -> str:
     """Return the coverage label of a response."""
     if response.events:
         return labels.GOT

@@ -31,7 +31,7 @@ NOTIFY = "notify_progress"
 BREAK = "stream_ends"
 RESTORE = "restore_snapshot"
 
-Asked = Entry | Open | RequestProgress | FetchSnapshot | Snapshot
+Incoming = Entry | Open | RequestProgress | FetchSnapshot | Snapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,37 +61,37 @@ class WatchedMember:
     def step(self, state: Member, event: Event) -> Step | None:
         """Apply an event. None if it is disabled."""
         if event == SYNC:
-            return self._changed(state, lambda server: server.watches.sync_unsynced(), labels.READ)
+            return self._step_if_changed(state, lambda server: server.watches.sync_unsynced(), labels.READ)
         if event == RETRY:
-            return self._changed(state, lambda server: server.watches.retry_victims(), labels.RETRIED)
+            return self._step_if_changed(state, lambda server: server.watches.retry_victims(), labels.RETRIED)
         if event.name == SEND:
             return self._send(state, event)
         if event.name == NOTIFY:
-            stream = stream_of(event)
-            return self._changed(state, lambda server: server.watches.notify_progress(stream), labels.NOTIFIED)
+            stream = get_target(event)
+            return self._step_if_changed(state, lambda server: server.watches.notify_progress(stream), labels.NOTIFIED)
         if event.name == BREAK:
-            stream = stream_of(event)
-            after = self._after(state, lambda server: server.watches.close_stream(stream))
+            stream = get_target(event)
+            after = self._call_server(state, lambda server: server.watches.close_stream(stream))
             return Step(after, (call(stream, Ended()),), (labels.BROKEN,))
         if event.name == RESTORE:
-            request = call(stream_of(event), FetchSnapshot(self.store.number, state.server.revision))
+            request = call(get_target(event), FetchSnapshot(self.store.number, state.server.revision))
             return Step(state, (request,)) if state.is_replayed else None
         step = self.store.step(state, event)
         if step is None or event != CRASH:
             return step
         ended = tuple(call(stream.id, Ended()) for stream in state.server.watches)
-        return self._compacted(step)._replace(sends=ended)
+        return self._finish_compaction(step)._replace(sends=ended)
 
-    def receive(self, state: Member, body: Asked) -> Step | None:
+    def receive(self, state: Member, body: Incoming) -> Step | None:
         """Apply a log entry, a client's request, or a request or response for a snapshot."""
         match body:
             case Entry():
                 step = self.store.receive(state, body)
-                return None if step is None else self._compacted(step)
+                return None if step is None else self._finish_compaction(step)
             case Open():
-                return Step(self._after(state, lambda server: _open(server, body)), labels=(labels.CREATED,))
+                return Step(self._call_server(state, lambda server: _open(server, body)), labels=(labels.CREATED,))
             case RequestProgress(client):
-                return Step(self._after(state, lambda server: server.watches.request(client, WatchProgressRequest())))
+                return Step(self._call_server(state, lambda server: server.watches.request(client, WatchProgressRequest())))
             case FetchSnapshot():
                 return self._send_snapshot(state, body)
             case Snapshot():
@@ -99,19 +99,19 @@ class WatchedMember:
 
     def _send(self, state: Member, event: Event) -> Step | None:
         """Send the first response of a stream. Responses are not fragmented here."""
-        server = self.store.server(state)
-        sent = server.watches.send(stream_of(event))
+        server = self.store.restore_server(state)
+        sent = server.watches.send(get_target(event))
         if not sent:
             return None
         (response,) = sent
         after = state._replace(server=server.export(NOW_MS))
-        return Step(after, (call(stream_of(event), Sent(response)),), (labels.SENT,))
+        return Step(after, (call(get_target(event), Sent(response)),), (labels.SENT,))
 
     def _send_snapshot(self, state: Member, request: FetchSnapshot) -> Step | None:
         """Send a snapshot. It holds committed data only, so the backend commits first (etcd backend.go, Snapshot)."""
         if state.server.revision <= request.revision or not state.is_replayed:
             return None
-        after = self._after(state, lambda server: server.backend.commit())
+        after = self._call_server(state, lambda server: server.backend.commit())
         snapshot = call(request.member, Snapshot(self.store.number, after.server.committed, state.log))
         return Step(after, (snapshot,), (labels.SNAPSHOT_TAKEN,))
 
@@ -122,31 +122,31 @@ class WatchedMember:
         server.watches.restore(state.server.watches)
         server.watches.restore_snapshot(server.store)
         after = Member(server.export(NOW_MS), snapshot.log)
-        return self._compacted(Step(after, labels=(labels.SNAPSHOT_RESTORED,)))
+        return self._finish_compaction(Step(after, labels=(labels.SNAPSHOT_RESTORED,)))
 
-    def _compacted(self, step: Step) -> Step:
+    def _finish_compaction(self, step: Step) -> Step:
         """Remove the compacted records in the same step."""
         state = step.state
         assert isinstance(state, Member)
         if not state.server.compactions:
             return step
-        server = self.store.server(state)
+        server = self.store.restore_server(state)
         while remove_batch(server.store):
             pass
         return step._replace(state=state._replace(server=server.export(NOW_MS)))
 
-    def _changed(self, state: Member, what: Callable[[Server], object], label: str) -> Step | None:
+    def _step_if_changed(self, state: Member, what: Callable[[Server], object], label: str) -> Step | None:
         """Apply a call to the server. Return None if it changes nothing."""
-        after = self._after(state, what)
+        after = self._call_server(state, what)
         return None if after == state else Step(after, labels=(label,))
 
-    def _after(self, state: Member, what: Callable[[Server], object]) -> Member:
-        server = self.store.server(state)
+    def _call_server(self, state: Member, what: Callable[[Server], object]) -> Member:
+        server = self.store.restore_server(state)
         what(server)
         return state._replace(server=server.export(NOW_MS))
 
 
-def stream_of(event: Event) -> int:
+def get_target(event: Event) -> int:
     """Return the event's argument, which is a stream or another member."""
     assert isinstance(event.argument, int)
     return event.argument

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.store.model import labels as store_labels
 from kubeproof.conformance.systems.store.model.log import COMPACTIONS, PROPOSALS, Proposed, Script
 from kubeproof.conformance.systems.store.model.member import CRASHES, Entry, Fetch, Member, MemberComponent
 from kubeproof.conformance.systems.store.model.model import describe as describe_store
-from kubeproof.conformance.systems.store.model.model import switched_on
+from kubeproof.conformance.systems.store.model.model import select_store_bugs
 from kubeproof.conformance.systems.watch.model import labels, menu, properties
 from kubeproof.conformance.systems.watch.model.client import PROGRESS, Client, ClientComponent, Watched
 from kubeproof.conformance.systems.watch.model.member import BREAKS, SNAPSHOTS, WatchedMember
@@ -45,7 +45,7 @@ class WatchSystem:
             case Member():
                 yield from self.members[component].events(state)
             case Client():
-                yield from self._client(component).events(state)
+                yield from self._get_client(component).events(state)
             case Proposed():
                 yield from self.log.events(state)
 
@@ -55,7 +55,7 @@ class WatchSystem:
             case Member():
                 return self.members[component].step(state, event)
             case Client():
-                return self._client(component).step(state, event)
+                return self._get_client(component).step(state, event)
         assert isinstance(state, Proposed)
         return self.log.step(state, event)
 
@@ -65,12 +65,12 @@ class WatchSystem:
             case Member(), Entry() | Open() | RequestProgress() | FetchSnapshot() | Snapshot() as body:
                 return self.members[component].receive(state, body)
             case Client(), Sent() | Ended() as body:
-                return self._client(component).receive(state, body)
+                return self._get_client(component).receive(state, body)
             case Proposed(), Fetch() as body:
                 return self.log.receive(state, body)
         raise AssertionError(message)
 
-    def _client(self, component: int) -> ClientComponent:
+    def _get_client(self, component: int) -> ClientComponent:
         return self.clients[component - len(self.members)]
 
 
@@ -110,16 +110,16 @@ def model(
         raise InvalidInput("size", None, f"watches: expected 1 or 2, got {watches}")
     if snapshots and members == 1:
         raise InvalidInput("size", None, "snapshots: expected 0 with one member")
-    options = Options(watch=WatchOptions(room, batch, watchers_per_sync=1), bugs=switched_on(bugs))
+    options = Options(watch=WatchOptions(room, batch, watchers_per_sync=1), bugs=select_store_bugs(bugs))
     requests = menu.watches(watches, start, filters=filters, progress_notify=notifications)
     script = Script(menu.MIXED if mixed else menu.PUTS)
-    has_victims = room < sum(properties.revisions_wanted(request, script.first(proposals)) for request in requests)
+    has_victims = room < sum(properties.count_expected_revisions(request, script.list_first(proposals)) for request in requests)
     requests_progress = progress > 0 or any_progress
     log = members + clients
     budgets = {PROPOSALS: proposals, COMPACTIONS: compactions, CRASHES: crashes, BREAKS: breaks, SNAPSHOTS: snapshots}
-    recoverable = [properties.catches_up(requests)]
+    recoverable = [properties.define_catches_up(requests)]
     if any_progress:
-        recoverable.append(properties.progress_is_told(requests))
+        recoverable.append(properties.define_progress_is_told(requests))
     witnesses = (
         (has_victims, properties.A_VICTIM),
         (compactions, properties.A_CANCELED_WATCH),
@@ -156,7 +156,7 @@ def model(
         (*(f"member {number}" for number in range(members)), *(f"client {number}" for number in range(clients)), "log"),
         messages_max=0,
         budgets={**budgets, PROGRESS: None if any_progress else progress},
-        always=properties.always(requests),
+        always=properties.list_invariants(requests),
         recoverable=tuple(recoverable),
         sometimes=tuple(witness for is_possible, witness in witnesses if is_possible),
         labels=tuple(label for is_possible, group in label_groups if is_possible for label in group),
@@ -169,14 +169,15 @@ def describe(value: object) -> str:
     match value:
         case Member(server, log):
             at = f"revision {server.revision}, compacted {server.compact_revision}, {value.applied} of {len(log)} applied"
-            return "; ".join([at, *map(_stream, server.watches)])
+            return "; ".join([at, *map(_describe_stream, server.watches)])
         case Client(watches, member):
             at = "no stream" if member is None else f"stream at member {member}"
-            return "; ".join([at, *(f"watch {id_} {_watched(watched)}" for id_, watched in enumerate(watches, start=1))])
+            return "; ".join([at, *(f"watch {id_} {_describe_watched(watched)}" for id_, watched in enumerate(watches, start=1))])
         case Open(_, requests):
             return ", ".join(f"watch {request.watch_id} from {request.start_revision}" for request in requests)
         case Sent(response):
-            return f"watch {response.watch_id}: {_contents(response.events, _revision(response), response.compact_revision)}"
+            contents = _describe_contents(response.events, _get_revision(response), response.compact_revision)
+            return f"watch {response.watch_id}: {contents}"
         case FetchSnapshot(_, revision):
             return f"requests a snapshot newer than revision {revision}"
         case Snapshot(member, _, log):
@@ -188,34 +189,34 @@ def describe(value: object) -> str:
     return describe_store(value)
 
 
-def _stream(state: StreamState) -> str:
+def _describe_stream(state: StreamState) -> str:
     """Describe a stream, like `watch 1 unsynced from 3, waiting: 2 a`."""
     watchers = ", ".join(
         f"watch {watcher.watch.id} {watcher.group.name.lower()} from {watcher.min_revision}" for watcher in state.watchers
     )
     waiting = [
-        _contents(queued.events, queued.revision, queued.compact_revision)
+        _describe_contents(queued.events, queued.revision, queued.compact_revision)
         for queued in state.waiting
         if isinstance(queued, Queued)
     ]
     return f"{watchers}, waiting: {', '.join(waiting) or 'nothing'}"
 
 
-def _watched(watched: Watched) -> str:
+def _describe_watched(watched: Watched) -> str:
     """Describe what a watch has received, like `has 2 a, 3 a, progress 4`."""
     progress = f", progress {watched.progress}" if watched.progress else ""
     canceled = f", canceled at {watched.compacted}" if watched.compacted else ""
-    return f"has {_events(watched.got) or 'nothing'}{progress}{canceled}"
+    return f"has {_describe_events(watched.got) or 'nothing'}{progress}{canceled}"
 
 
-def _contents(events: Sequence[store.Event], revision: int, compact_revision: int) -> str:
-    return _events(events) or (f"canceled at {compact_revision}" if compact_revision else f"progress {revision}")
+def _describe_contents(events: Sequence[store.Event], revision: int, compact_revision: int) -> str:
+    return _describe_events(events) or (f"canceled at {compact_revision}" if compact_revision else f"progress {revision}")
 
 
-def _events(events: Sequence[store.Event]) -> str:
+def _describe_events(events: Sequence[store.Event]) -> str:
     return ", ".join(f"{event.kv.mod_revision} {event.kv.key.decode()}" for event in events)
 
 
-def _revision(response: WatchResponse) -> int:
+def _get_revision(response: WatchResponse) -> int:
     assert response.header is not None
     return response.header.revision

@@ -1,7 +1,7 @@
 """The guarantees of etcd's watch API (etcd.io/docs, learning/api_guarantees), as properties for `kubeproof explore`.
 
 In every state, the events that each client has received are compared with the history that the log implies, which is computed
-without the watch code (systems/store/model/history.py). The name of each function in `PROMISES` is the id of its property, as
+without the watch code (systems/store/model/history.py). The name of each function in `GUARANTEES` is the id of its property, as
 in models/watch.py. The recovery properties say that no watch gets stuck, and the witnesses are states that a search must reach.
 """
 
@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from kubeproof.conformance.explore.system import Local, Property, Recoverable
-from kubeproof.conformance.systems.store.model.history import Change, Log, history
+from kubeproof.conformance.systems.store.model.history import Change, Log, compute_history
 from kubeproof.conformance.systems.store.model.log import COMPACTIONS, PROPOSALS, Proposed
 from kubeproof.conformance.systems.store.model.member import CRASHES, Member
 from kubeproof.conformance.systems.watch.model.client import PROGRESS, Client, Watched
@@ -24,10 +24,10 @@ from kubeproof.impl.store.requests import FilterType, WatchCreateRequest
 from kubeproof.impl.store.watch_group import Group
 from kubeproof.impl.store.watch_state import WatcherState
 
-Promise = Callable[[WatchCreateRequest, Watched, Log], bool]
+Guarantee = Callable[[WatchCreateRequest, Watched, Log], bool]
 
 
-def wants(request: WatchCreateRequest, event: Event) -> bool:
+def is_matching(request: WatchCreateRequest, event: Event) -> bool:
     """Return whether an event is in the watch's range and passes its filters."""
     key = request.key
     end = end_of(request.range_end)
@@ -40,20 +40,20 @@ def wants(request: WatchCreateRequest, event: Event) -> bool:
 
 
 @lru_cache(maxsize=1 << 16)
-def wanted(request: WatchCreateRequest, log: Log, until: int | None = None) -> tuple[Event, ...]:
+def list_expected_events(request: WatchCreateRequest, log: Log, until: int | None = None) -> tuple[Event, ...]:
     """Return the events of a log that match a watch, from its start revision and, with `until`, up to that revision."""
-    changes = history(log)
+    changes = compute_history(log)
     last = changes.revision if until is None else until
-    events = map(event_of, changes.since(request.start_revision))
-    return tuple(event for event in events if event.kv.mod_revision <= last and wants(request, event))
+    events = map(convert_change, changes.since(request.start_revision))
+    return tuple(event for event in events if event.kv.mod_revision <= last and is_matching(request, event))
 
 
-def revisions_wanted(request: WatchCreateRequest, log: Log) -> int:
+def count_expected_revisions(request: WatchCreateRequest, log: Log) -> int:
     """Count the revisions with an event that matches a watch."""
-    return len({event.kv.mod_revision for event in wanted(request, log)})
+    return len({event.kv.mod_revision for event in list_expected_events(request, log)})
 
 
-def event_of(change: Change) -> Event:
+def convert_change(change: Change) -> Event:
     """Return the event that watches send for a change."""
     record = change.record
     return Event(EventType.DELETE if is_tombstone(record) else EventType.PUT, record, None)
@@ -61,7 +61,7 @@ def event_of(change: Change) -> Event:
 
 def has_all(request: WatchCreateRequest, watched: Watched, log: Log, until: int) -> bool:
     """Return whether the client has received all matching events up to a revision."""
-    return set(wanted(request, log, until)) <= set(watched.got)
+    return set(list_expected_events(request, log, until)) <= set(watched.got)
 
 
 def from_start_revision(request: WatchCreateRequest, watched: Watched, _: Log) -> bool:
@@ -74,7 +74,7 @@ def from_start_revision(request: WatchCreateRequest, watched: Watched, _: Log) -
 
 def only_what_is_wanted(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
     """Each event is exactly one that happened and matches the watch."""
-    everything = wanted(request._replace(start_revision=0), log)
+    everything = list_expected_events(request._replace(start_revision=0), log)
     return all(event in everything for event in watched.got)
 
 
@@ -92,7 +92,7 @@ def ordered(_: WatchCreateRequest, watched: Watched, __: Log) -> bool:
 def atomic(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
     """All events of a revision are in one response: a client that has one of them has them all."""
     revisions = {event.kv.mod_revision for event in watched.got}
-    return all(event in watched.got for event in wanted(request, log) if event.kv.mod_revision in revisions)
+    return all(event in watched.got for event in list_expected_events(request, log) if event.kv.mod_revision in revisions)
 
 
 def reliable(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
@@ -102,21 +102,21 @@ def reliable(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
 
 def bookmarkable(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
     """No event up to a progress notification is missing, and its revision exists."""
-    return watched.progress <= history(log).revision and has_all(request, watched, log, watched.progress)
+    return watched.progress <= compute_history(log).revision and has_all(request, watched, log, watched.progress)
 
 
 def resumable(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
     """No event before the revision where the watch resumes is missing."""
-    return has_all(request, watched, log, watched.next_revision(request.start_revision) - 1)
+    return has_all(request, watched, log, watched.compute_next_revision(request.start_revision) - 1)
 
 
 def canceled_only_if_compacted(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
     """The revision where the watch would resume is compacted."""
-    resumes_at = watched.next_revision(request.start_revision)
-    return not watched.compacted or resumes_at < watched.compacted <= history(log).compact_revision
+    resumes_at = watched.compute_next_revision(request.start_revision)
+    return not watched.compacted or resumes_at < watched.compacted <= compute_history(log).compact_revision
 
 
-PROMISES: dict[Promise, str] = {
+GUARANTEES: dict[Guarantee, str] = {
     from_start_revision: "A watch receives nothing from before its start revision.",
     only_what_is_wanted: "A watch receives only events that happened, in its range and passing its filters.",
     unique: "No event is received twice.",
@@ -131,10 +131,10 @@ PROMISES: dict[Promise, str] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class WatchInvariant:
     """A property of all watches of a client."""
 
-    promise: Promise
+    promise: Guarantee
     requests: tuple[WatchCreateRequest, ...]
 
     def __call__(self, client: Local, log: Local) -> bool:
@@ -144,75 +144,75 @@ class Kept:
         return all(self.promise(*watch, log.log) for watch in zip(self.requests, client.watches, strict=True))
 
 
-def always(requests: tuple[WatchCreateRequest, ...]) -> tuple[Property, ...]:
+def list_invariants(requests: tuple[WatchCreateRequest, ...]) -> tuple[Property, ...]:
     """Return the invariants of the model."""
     return tuple(
-        Property(guarantee.__name__, sentence, Kept(guarantee, requests), 2, ascending=True)
-        for guarantee, sentence in PROMISES.items()
+        Property(guarantee.__name__, sentence, WatchInvariant(guarantee, requests), 2, ascending=True)
+        for guarantee, sentence in GUARANTEES.items()
     )
 
 
 # ---- what must stay reachable
 
-WITHOUT = (PROPOSALS, COMPACTIONS, CRASHES, BREAKS, SNAPSHOTS)
+EXCLUDED_BUDGETS = (PROPOSALS, COMPACTIONS, CRASHES, BREAKS, SNAPSHOTS)
 """Recovery must not need further writes or faults."""
 
 
 @dataclass(frozen=True, slots=True)
-class Informed:
+class ClientGoals:
     """Goals of all clients when no more faults occur."""
 
     requests: tuple[WatchCreateRequest, ...]
 
     def have_all(self, *states: Local) -> bool:
         """Every client has a stream and all matching events, except for canceled watches."""
-        log = _log(states)
-        revision = _revision(states)
+        log = _get_log(states)
+        revision = _compute_revision(states)
         return all(
             watched.compacted or (client.member is not None and has_all(request, watched, log, revision))
-            for client in clients(states)
+            for client in select_clients(states)
             for request, watched in zip(self.requests, client.watches, strict=True)
         )
 
-    def are_in_time(self, *states: Local) -> bool:
+    def have_no_future_watch(self, *states: Local) -> bool:
         """A client is watching, and no watch starts at a future revision.
 
         Before that revision is reached, its stream gets no progress notification.
         """
-        revision = _revision(states)
-        watching = [client for client in clients(states) if client.is_watching]
-        starts = [watcher.watch.start_revision for client in watching for watcher in _watchers(states, client)]
+        revision = _compute_revision(states)
+        watching = [client for client in select_clients(states) if client.is_watching]
+        starts = [watcher.watch.start_revision for client in watching for watcher in _list_watchers(states, client)]
         return bool(watching) and all(start <= revision for start in starts)
 
-    def are_told(self, *states: Local) -> bool:
+    def are_notified(self, *states: Local) -> bool:
         """Every open watch was notified of the current revision."""
-        revision = _revision(states)
+        revision = _compute_revision(states)
         return all(
             watched.compacted or watched.progress == revision
-            for client in clients(states)
+            for client in select_clients(states)
             if client.is_watching
             for watched in client.watches
         )
 
 
-def clients(states: Sequence[Local]) -> list[Client]:
+def select_clients(states: Sequence[Local]) -> list[Client]:
     """Return the clients among the components."""
     return [state for state in states if isinstance(state, Client)]
 
 
-def _log(states: Sequence[Local]) -> Log:
+def _get_log(states: Sequence[Local]) -> Log:
     """Return the log, which is the last component."""
     log = states[-1]
     assert isinstance(log, Proposed)
     return log.log
 
 
-def _revision(states: Sequence[Local]) -> int:
+def _compute_revision(states: Sequence[Local]) -> int:
     """Return the revision after the whole log."""
-    return history(_log(states)).revision
+    return compute_history(_get_log(states)).revision
 
 
-def _watchers(states: Sequence[Local], client: Client) -> list[WatcherState]:
+def _list_watchers(states: Sequence[Local], client: Client) -> list[WatcherState]:
     """Return the member's watchers for those of a client's watches that are not canceled."""
     assert client.member is not None
     member = states[client.member]
@@ -221,17 +221,17 @@ def _watchers(states: Sequence[Local], client: Client) -> list[WatcherState]:
     return [watcher for watcher in own.watchers if watcher.group is not Group.COMPACTED]
 
 
-def catches_up(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
+def define_catches_up(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
     """Return the property that no client gets stuck."""
     sentence = "Every client can receive all events, or is notified that they are compacted."
-    return Recoverable("catches_up", sentence, Informed(requests).have_all, without=(*WITHOUT, PROGRESS))
+    return Recoverable("catches_up", sentence, ClientGoals(requests).have_all, without=(*EXCLUDED_BUDGETS, PROGRESS))
 
 
-def progress_is_told(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
+def define_progress_is_told(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
     """Return the property that a progress request can be served. The model must allow any number of them."""
-    informed = Informed(requests)
+    informed = ClientGoals(requests)
     sentence = "A client that requests progress on a stream with synced watches can receive a notification."
-    return Recoverable("progress_is_told", sentence, informed.are_told, informed.are_in_time, WITHOUT)
+    return Recoverable("progress_is_told", sentence, informed.are_notified, informed.have_no_future_watch, EXCLUDED_BUDGETS)
 
 
 # ---- what must be reached
@@ -248,7 +248,7 @@ def has_group(group: Group) -> Callable[[Local], bool]:
     return has
 
 
-def waits(state: Local) -> bool:
+def has_future_watch(state: Local) -> bool:
     """Return whether a watch waits for a revision beyond its member's next one."""
     if not isinstance(state, Member):
         return False
@@ -256,18 +256,18 @@ def waits(state: Local) -> bool:
     return any(start > state.server.revision + 1 for start in starts)
 
 
-def is_told(state: Local) -> bool:
+def has_progress(state: Local) -> bool:
     """Return whether a client has received a progress notification."""
     return isinstance(state, Client) and any(watched.progress for watched in state.watches)
 
 
-def has_resumed(state: Local) -> bool:
+def has_lost_stream(state: Local) -> bool:
     """Return whether a client that has received events has no stream."""
     return isinstance(state, Client) and state.member is None and any(watched.got for watched in state.watches)
 
 
 A_VICTIM = Property("a_victim", "A watcher's response waits until the channel has capacity.", has_group(Group.VICTIM))
 A_CANCELED_WATCH = Property("a_canceled_watch", "A watch was canceled by a compaction.", has_group(Group.COMPACTED))
-A_FUTURE_WATCH = Property("a_future_watch", "A watch waits for more than the next revision.", waits)
-PROGRESS_TOLD = Property("progress_told", "A client has received a progress notification.", is_told)
-A_BROKEN_STREAM = Property("a_broken_stream", "A client that has received events has lost its stream.", has_resumed)
+A_FUTURE_WATCH = Property("a_future_watch", "A watch waits for more than the next revision.", has_future_watch)
+PROGRESS_TOLD = Property("progress_told", "A client has received a progress notification.", has_progress)
+A_BROKEN_STREAM = Property("a_broken_stream", "A client that has received events has lost its stream.", has_lost_stream)

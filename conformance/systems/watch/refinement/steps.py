@@ -24,7 +24,7 @@ Proposal = tuple[str, dict[str, Any]]
 """An action with its arguments."""
 
 
-class Room:
+class Channels:
     """Tracks which channels are full. The specification has a channel for each watcher, which may be full at any moment."""
 
     def __init__(self, before: MemberView) -> None:
@@ -36,78 +36,82 @@ class Room:
             self._full[w] = full
             yield "stall" if full else "make_room", {"w": w}
 
-    def delivered(self, w: Watcher) -> None:
+    def note_delivery(self, w: Watcher) -> None:
         """Note that the channel has capacity again after a response was delivered."""
         self._full[w] = False
 
 
-def calls_of_member(before: MemberView, cause: object, after: MemberView, free: int) -> Iterator[Proposal]:
+def derive_member_actions(before: MemberView, cause: object, after: MemberView, free: int) -> Iterator[Proposal]:
     """Yield the actions that a member's step should correspond to, in order."""
-    channels = Room(before)
+    channels = Channels(before)
     if isinstance(cause, Event):
-        yield from _own(before, cause, after, free, channels)
+        yield from _map_event(before, cause, after, free, channels)
     elif isinstance(cause, Entry):
-        yield from _applied(before, after, free, channels)
+        yield from _map_entry(before, after, free, channels)
     elif isinstance(cause, Snapshot):
         yield "restore_snapshot", {"m": before.number, "n": cause.member}
     elif isinstance(cause, Open):
         yield from (("watch_create", {"w": (cause.client, request.watch_id), "m": before.number}) for request in cause.watches)
     elif isinstance(cause, RequestProgress):
-        yield from _progress(after, free, channels)
+        yield from _map_progress(after, free, channels)
     for now in after.watchers:
         if now.group is not Group.COMPACTED:
             yield from channels.set_full(now.watcher, now.full)
 
 
-def _own(before: MemberView, event: Event, after: MemberView, free: int, channels: Room) -> Iterator[Proposal]:
+def _map_event(before: MemberView, event: Event, after: MemberView, free: int, channels: Channels) -> Iterator[Proposal]:
     """Yield the actions of an event that the member causes by itself."""
     if event.name == REPLAY.name:
-        yield from _applied(before, after, free, channels)
+        yield from _map_entry(before, after, free, channels)
     elif event.name == CRASH.name:
         yield "restart", {"m": before.number, "r": after.revision}
     elif event.name == SYNC.name:
-        for was, now in sorted(_pairs(before, after), key=lambda pair: (pair[0].min_revision, pair[0].watcher)):
-            yield from _read(before, was, now, free, channels)
+        for was, now in sorted(_pair_watchers(before, after), key=lambda pair: (pair[0].min_revision, pair[0].watcher)):
+            yield from _map_sync(before, was, now, free, channels)
     elif event.name == RETRY.name:
-        for was, now in _pairs(before, after):
+        for was, now in _pair_watchers(before, after):
             if was.group is Group.VICTIM and now.group is not Group.VICTIM:
                 yield from channels.set_full(was.watcher, False)
-                yield from (("retry_victim", {"w": was.watcher, "i": response.place}) for response in _new(now, free))
+                yield from (
+                    ("retry_victim", {"w": was.watcher, "i": response.place}) for response in _list_new_responses(now, free)
+                )
     elif event.name == NOTIFY:
-        yield from _progress(after, free, channels)
+        yield from _map_progress(after, free, channels)
     elif event.name == BREAK:
-        yield from (("stream_ends", {"w": watcher}) for watcher in _ended(before, after))
+        yield from (("stream_ends", {"w": watcher}) for watcher in _list_ended(before, after))
     elif event.name == SEND:
-        for was, now in _pairs(before, after):
-            yield from _sent(was, now, channels)
+        for was, now in _pair_watchers(before, after):
+            yield from _map_send(was, now, channels)
 
 
-def _applied(before: MemberView, after: MemberView, free: int, channels: Room) -> Iterator[Proposal]:
+def _map_entry(before: MemberView, after: MemberView, free: int, channels: Channels) -> Iterator[Proposal]:
     """Yield the actions for a log entry: a write, or a compaction whose records are removed in the same step."""
     if after.revision > before.revision:
-        yield from _written(before, after, free, channels)
+        yield from _map_write(before, after, free, channels)
     if after.compact_revision > before.compact_revision:
         yield "compact", {"m": before.number, "r": after.compact_revision}
         for revision, key in sorted(after.removed - before.removed):
             yield "compact_remove", {"m": before.number, "r": revision, "k": key}
 
 
-def _written(before: MemberView, after: MemberView, free: int, channels: Room) -> Iterator[Proposal]:
+def _map_write(before: MemberView, after: MemberView, free: int, channels: Channels) -> Iterator[Proposal]:
     next_revision = after.revision + 1
-    notified = {now.watcher for was, now in _pairs(before, after) if _new(now, free) or now.pending != was.pending}
-    for _, now in _pairs(before, after):
+    notified = {
+        now.watcher for was, now in _pair_watchers(before, after) if _list_new_responses(now, free) or now.pending != was.pending
+    }
+    for _, now in _pair_watchers(before, after):
         if now.watcher in notified:
             yield from channels.set_full(now.watcher, now.group is Group.VICTIM)
     yield "apply", {"m": before.number, "r": after.revision, "n": next_revision, "i": free}
-    for was, now in _pairs(before, after):
+    for was, now in _pair_watchers(before, after):
         if was.min_revision < now.min_revision and now.watcher not in notified:
             yield "skip_hidden", {"w": now.watcher, "n": now.min_revision}
 
 
-def _read(before: MemberView, was: WatcherView, now: WatcherView, free: int, channels: Room) -> Iterator[Proposal]:
+def _map_sync(before: MemberView, was: WatcherView, now: WatcherView, free: int, channels: Channels) -> Iterator[Proposal]:
     """Yield the actions of an unsynced watcher that reads the history: to its end, or as much as one response holds."""
     w = was.watcher
-    new = _new(now, free)
+    new = _list_new_responses(now, free)
     # A watcher whose group and next revision are unchanged was not served in this step.
     if was.group is not Group.UNSYNCED or was[:3] == now[:3]:
         return
@@ -124,43 +128,43 @@ def _read(before: MemberView, was: WatcherView, now: WatcherView, free: int, cha
         yield "skip_hidden", {"w": w, "n": now.min_revision}
 
 
-def _progress(after: MemberView, free: int, channels: Room) -> Iterator[Proposal]:
+def _map_progress(after: MemberView, free: int, channels: Channels) -> Iterator[Proposal]:
     """Yield the progress notifications for the synced watchers."""
     for now in after.watchers:
-        for response in _new(now, free):
+        for response in _list_new_responses(now, free):
             yield from channels.set_full(now.watcher, False)
             yield "send_progress", {"w": now.watcher, "i": response.place}
 
 
-def _sent(was: WatcherView, now: WatcherView, channels: Room) -> Iterator[Proposal]:
+def _map_send(was: WatcherView, now: WatcherView, channels: Channels) -> Iterator[Proposal]:
     """Yield what the delivery of a stream's first response means for one watch, which it need not concern."""
     w = was.watcher
     if now.group is Group.COMPACTED and was.group is not Group.COMPACTED:
         yield from channels.set_full(w, False)
         yield "cancel_compacted", {"w": w}
     elif len(now.on_stream) < len(was.on_stream):
-        yield received(w, was.on_stream[0])
-        channels.delivered(w)
+        yield map_delivery(w, was.on_stream[0])
+        channels.note_delivery(w)
 
 
-def received(w: Watcher, response: Response) -> Proposal:
+def map_delivery(w: Watcher, response: Response) -> Proposal:
     """Return the action by which a client receives a response."""
     last = response.last_revision
     return f"receive_{'events' if response.events else 'progress'}", {"w": w, "i": response.place, "r": last, "n": last + 1}
 
 
-def _pairs(before: MemberView, after: MemberView) -> list[tuple[WatcherView, WatcherView]]:
+def _pair_watchers(before: MemberView, after: MemberView) -> list[tuple[WatcherView, WatcherView]]:
     """Return the views before and after the step of each watch that exists in both."""
     now = {view.watcher: view for view in after.watchers}
     return [(view, now[view.watcher]) for view in before.watchers if view.watcher in now]
 
 
-def _new(now: WatcherView, free: int) -> list[Response]:
+def _list_new_responses(now: WatcherView, free: int) -> list[Response]:
     """Return the responses that this step has put on the stream."""
     return [response for response in now.on_stream if response.place >= free]
 
 
-def _ended(before: MemberView, after: MemberView) -> list[Watcher]:
+def _list_ended(before: MemberView, after: MemberView) -> list[Watcher]:
     """Return the watches that end with their stream. Canceled ones have ended earlier."""
     remaining = {view.watcher for view in after.watchers}
     return [view.watcher for view in before.watchers if view.watcher not in remaining and view.group is not Group.COMPACTED]

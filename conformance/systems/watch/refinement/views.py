@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.store.model.history import Log, history
+from kubeproof.conformance.systems.store.model.history import Log, compute_history
 from kubeproof.conformance.systems.store.model.member import Member
 from kubeproof.impl.store import Committed, Event, StreamState
 from kubeproof.impl.store.requests import INVALID_WATCH_ID, WatchResponse
@@ -27,7 +27,7 @@ Watcher = tuple[int, int]
 """A client's stream, and the watch's id on it."""
 Changes = frozenset[tuple[int, bytes]]
 """Revisions and keys."""
-Places = Mapping[int, Sequence[int]]
+Positions = Mapping[int, Sequence[int]]
 """For each stream, the positions of the responses that wait on it."""
 
 
@@ -63,35 +63,37 @@ class MemberView(NamedTuple):
     removed: Changes
     watchers: tuple[WatcherView, ...]
 
-    def watcher(self, watcher: Watcher) -> WatcherView | None:
+    def find_watcher(self, watcher: Watcher) -> WatcherView | None:
         """Return the view of a watch, or None if this member does not serve its stream."""
         return next((served for served in self.watchers if served.watcher == watcher), None)
 
 
-def view(number: int, state: Member, capacity: int, positions: Places) -> MemberView:
+def view_member(number: int, state: Member, capacity: int, positions: Positions) -> MemberView:
     """Return the view of a member whose streams each buffer up to `capacity` responses."""
     server = state.server
     return MemberView(
         number,
         server.revision,
         max(server.compact_revision, REVISION_0),
-        removed(server.written, state.log[: state.applied]),
+        find_removed(server.written, state.log[: state.applied]),
         tuple(
-            _watcher(stream, watcher, capacity, positions[stream.id]) for stream in server.watches for watcher in stream.watchers
+            _view_watcher(stream, watcher, capacity, positions[stream.id])
+            for stream in server.watches
+            for watcher in stream.watchers
         ),
     )
 
 
-def removed(records: Committed, log: Log) -> Changes:
+def find_removed(records: Committed, log: Log) -> Changes:
     """Return the changes whose records a compaction has removed."""
     kept = {(main, record.key) for (main, _), record in records.key}
-    return frozenset({(main, record.key) for (main, _), record in history(log).changes} - kept)
+    return frozenset({(main, record.key) for (main, _), record in compute_history(log).changes} - kept)
 
 
-def _watcher(stream: StreamState, state: WatcherState, capacity: int, positions: Sequence[int]) -> WatcherView:
+def _view_watcher(stream: StreamState, state: WatcherState, capacity: int, positions: Sequence[int]) -> WatcherView:
     watch = state.watch
     pending = () if state.pending is None else state.pending.events
-    cancellation = next((at for at, response in enumerate(stream.waiting) if _cancels(response, watch.id)), None)
+    cancellation = next((at for at, response in enumerate(stream.waiting) if _is_cancellation(response, watch.id)), None)
     is_cancellation_in_flight = state.group is Group.COMPACTED and cancellation is not None
     is_canceled = state.group is Group.COMPACTED and cancellation is None
     return WatcherView(
@@ -99,49 +101,49 @@ def _watcher(stream: StreamState, state: WatcherState, capacity: int, positions:
         Group.UNSYNCED if is_cancellation_in_flight else state.group,
         state.min_revision,
         sum(isinstance(response, Queued) for response in stream.waiting) >= capacity,
-        changes(event for event in pending if event.type not in watch.hidden),
-        () if is_canceled else tuple(_responses(watch.id, stream.waiting[:cancellation], positions)),
+        collect_changes(event for event in pending if event.type not in watch.hidden),
+        () if is_canceled else tuple(_view_responses(watch.id, stream.waiting[:cancellation], positions)),
     )
 
 
-def _responses(watch_id: int, waiting: Iterable[Queued | WatchResponse], positions: Sequence[int]) -> Iterator[Response]:
+def _view_responses(watch_id: int, waiting: Iterable[Queued | WatchResponse], positions: Sequence[int]) -> Iterator[Response]:
     """Yield the responses that wait for this watch, or for the whole stream."""
     for response, position in zip(waiting, positions, strict=False):
         if response.watch_id in (watch_id, INVALID_WATCH_ID):
-            yield Response(position, changes(response.events), 0 if response.events else _revision(response))
+            yield Response(position, collect_changes(response.events), 0 if response.events else _get_revision(response))
 
 
-def changes(events: Iterable[Event]) -> Changes:
+def collect_changes(events: Iterable[Event]) -> Changes:
     """Return the revisions and keys of events."""
     return frozenset((event.kv.mod_revision, event.kv.key) for event in events)
 
 
-def _revision(response: Queued | WatchResponse) -> int:
+def _get_revision(response: Queued | WatchResponse) -> int:
     if isinstance(response, Queued):
         return response.revision
     assert response.header is not None
     return response.header.revision
 
 
-def _cancels(response: Queued | WatchResponse, watch_id: int) -> bool:
+def _is_cancellation(response: Queued | WatchResponse, watch_id: int) -> bool:
     return response.watch_id == watch_id and response.compact_revision != 0
 
 
 # ---- positions
 
 
-def places_before(state: Member) -> Places:
+def assign_positions_before(state: Member) -> Positions:
     """Return the positions before a step, counted from 1 on each stream."""
     return {stream.id: range(1, len(stream.waiting) + 1) for stream in state.server.watches}
 
 
-def places_after(before: Member, after: Member, sent: int | None, *, together: bool) -> Places:
+def assign_positions_after(before: Member, after: Member, sent: int | None, *, together: bool) -> Positions:
     """Return the positions after a step. Old responses keep theirs. New ones follow in order, or share one if sent `together`.
 
     `sent` is the stream whose first response was delivered.
     """
-    waited = places_before(before)
-    free = last_place(before) + 1
+    waited = assign_positions_before(before)
+    free = find_last_position(before) + 1
     found: dict[int, Sequence[int]] = {}
     for stream in after.server.watches:
         kept = list(waited.get(stream.id, ()))
@@ -149,18 +151,18 @@ def places_after(before: Member, after: Member, sent: int | None, *, together: b
             kept = kept[1:]
         new = stream.waiting[len(kept) :]
         if together:
-            found[stream.id] = [*kept, *_together(new, free)]
+            found[stream.id] = [*kept, *_share_position(new, free)]
         else:
             found[stream.id] = [*kept, *range(free, free + len(new))]
             free += len(new)
     return found
 
 
-def _together(new: Sequence[Queued | WatchResponse], free: int) -> list[int]:
+def _share_position(new: Sequence[Queued | WatchResponse], free: int) -> list[int]:
     """Give all new responses the same position, except that several to the same watch get successive ones."""
     return [free + sum(response.watch_id == earlier.watch_id for earlier in new[:at]) for at, response in enumerate(new)]
 
 
-def last_place(before: Member) -> int:
+def find_last_position(before: Member) -> int:
     """Return the last position in use on any stream."""
     return max((len(stream.waiting) for stream in before.server.watches), default=0)

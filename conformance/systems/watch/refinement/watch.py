@@ -22,7 +22,7 @@ from typing import Any
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, Values, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.systems.store.model.history import history
+from kubeproof.conformance.systems.store.model.history import compute_history
 from kubeproof.conformance.systems.store.model.log import PROPOSALS
 from kubeproof.conformance.systems.store.model.member import CRASHES, REPLAY, Entry, Member
 from kubeproof.conformance.systems.store.model.menu import KEYS
@@ -30,20 +30,20 @@ from kubeproof.conformance.systems.watch.model import WatchSystem
 from kubeproof.conformance.systems.watch.model.client import PROGRESS, Client, ClientComponent, is_for
 from kubeproof.conformance.systems.watch.model.member import BREAKS, SEND
 from kubeproof.conformance.systems.watch.model.messages import Ended, Open, Sent, Snapshot
-from kubeproof.conformance.systems.watch.model.properties import event_of, wants
-from kubeproof.conformance.systems.watch.refinement.steps import Proposal, calls_of_member, received
+from kubeproof.conformance.systems.watch.model.properties import convert_change, is_matching
+from kubeproof.conformance.systems.watch.refinement.steps import Proposal, derive_member_actions, map_delivery
 from kubeproof.conformance.systems.watch.refinement.views import (
     REVISION_0,
     MemberView,
     Response,
     Watcher,
     WatcherView,
-    changes,
-    last_place,
-    places_after,
-    places_before,
-    removed,
-    view,
+    assign_positions_after,
+    assign_positions_before,
+    collect_changes,
+    find_last_position,
+    find_removed,
+    view_member,
 )
 from kubeproof.impl.store.requests import WatchResponse
 from kubeproof.impl.store.watch_group import Group
@@ -67,21 +67,21 @@ NO_STEP = Abstract(Known(), NOTHING, (), Known(), NOTHING)
 
 
 @dataclass(frozen=True, slots=True)
-class Half(Abstract):
+class ClientHalf(Abstract):
     """A client's part of a step taken together with a member. The member's part holds the complete effect of the action."""
 
 
-def leaves_out(model: Model) -> list[str]:
+def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, WatchSystem) else ["other systems than watch"]
 
 
-def world(model: Model) -> World:
+def build_world(model: Model) -> World:
     """Build the universes and constants, with a revision for each possible write and one that is never reached."""
     system = model.system
     assert isinstance(system, WatchSystem)
     writes = model.budgets[PROPOSALS] or 0
-    scripted = history(system.log.first(writes)).changes
+    scripted = compute_history(system.log.list_first(writes)).changes
     watches = {(client.number, watch.watch_id): watch for client in system.clients for watch in client.requests}
     last = max(REVISION_0 + writes, *(watch.start_revision for watch in watches.values()))
     return World(
@@ -97,7 +97,7 @@ def world(model: Model) -> World:
                 (w, change.revision[0], change.record.key)
                 for w, request in watches.items()
                 for change in scripted
-                if wants(request, event_of(change))
+                if is_matching(request, convert_change(change))
             },
         },
         values={
@@ -114,15 +114,23 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     assert isinstance(system, WatchSystem)
     mapped = Map(system)
     members = [
-        mapped.member(view(number, member.store.initial(), mapped.room, {})) for number, member in enumerate(system.members)
+        mapped.map_member(view_member(number, member.store.initial(), mapped.room, {}))
+        for number, member in enumerate(system.members)
     ]
-    clients = [mapped.client(client, client.initial()) for client in system.clients]
-    first = [First(known, NOTHING) for known in (*members, *clients, nowhere(system))]
+    clients = [mapped.map_client(client, client.initial()) for client in system.clients]
+    first = [First(known, NOTHING) for known in (*members, *clients, map_unopened_watches(system))]
     steps = [transition for transition in taken if isinstance(transition[1], Member | Client)]
-    return Reading(world(model), first, steps, mapped.abstract, lasting=partial(lasting, all_places(model)), placed=placed)
+    return Reading(
+        build_world(model),
+        first,
+        steps,
+        mapped.abstract,
+        lasting=partial(extend_positions, list_all_positions(model)),
+        placed=renumber_positions,
+    )
 
 
-def nowhere(system: WatchSystem) -> Known:
+def map_unopened_watches(system: WatchSystem) -> Known:
     """Return the initial state of the dummy member ELSEWHERE, and of the watches before they are opened."""
     known = Known()
     known.assign(spec.current_revision, (ELSEWHERE,), REVISION_0)
@@ -151,26 +159,28 @@ class Map:
         component, before, cause, step = taken
         body = cause.body if isinstance(cause, Message) else cause
         if isinstance(before, Member):
-            return self._of_member(component, before, body, step)
+            return self._map_member_step(component, before, body, step)
         if not isinstance(before, Client) or not isinstance(step.state, Client):
             return NO_STEP
-        return self._of_client(self._system.clients[component - len(self._system.members)], before, body, step.state)
+        return self._map_client_step(self._system.clients[component - len(self._system.members)], before, body, step.state)
 
     # ---- members
 
-    def _of_member(self, number: int, before: Member, cause: object, step: Step) -> Abstract:
+    def _map_member_step(self, number: int, before: Member, cause: object, step: Step) -> Abstract:
         after = step.state
         assert isinstance(after, Member)
         sent = step.sends[0].to if isinstance(cause, Event) and cause.name == SEND else None
         is_applied = isinstance(cause, Entry) or (isinstance(cause, Event) and cause.name == REPLAY.name)
-        free = last_place(before) + 1
-        was = view(number, before, self.room, places_before(before))
-        now = view(number, after, self.room, places_after(before, after, sent, together=is_applied))
-        calls = calls_of_member(was, cause, now, free)
+        free = find_last_position(before) + 1
+        was = view_member(number, before, self.room, assign_positions_before(before))
+        now = view_member(number, after, self.room, assign_positions_after(before, after, sent, together=is_applied))
+        calls = derive_member_actions(was, cause, now, free)
         positions = range(free + 1 + sum(len(stream.waiting) for stream in after.server.watches))
-        return _abstract(Abstract, self._before(was, cause, free, positions), calls, self.member(now), positions, self._values)
+        return _assemble_step(
+            Abstract, self._map_member_before(was, cause, free, positions), calls, self.map_member(now), positions, self._values
+        )
 
-    def member(self, member_view: MemberView) -> Known:
+    def map_member(self, member_view: MemberView) -> Known:
         """Return what a member's view determines about it, and about the watches of the streams that it serves."""
         if member_view not in self._known:
             known = self._known[member_view] = Known()
@@ -179,15 +189,15 @@ class Map:
             known.assign(spec.compact_revision, (number,), member_view.compact_revision)
             _close(known, spec.removed, (number,), member_view.removed)
             for watcher in member_view.watchers:
-                _watcher(known, number, watcher)
+                _map_watcher(known, number, watcher)
         return self._known[member_view]
 
-    def _before(self, member_view: MemberView, cause: object, free: int, positions: range) -> Known:
+    def _map_member_before(self, member_view: MemberView, cause: object, free: int, positions: range) -> Known:
         """Map a member before a step, with what the received message reveals. The positions from `free` on are unused."""
         message = cause if isinstance(cause, Open | Snapshot) else None
         key = member_view, message, free, positions
         if key not in self._known:
-            own = self._known[key] = _copy(self.member(member_view))
+            own = self._known[key] = _copy(self.map_member(member_view))
             for w in self._watches:
                 own.assign(spec.last_place, (w,), free - 1)
             for watcher in member_view.watchers:
@@ -197,31 +207,31 @@ class Map:
             if isinstance(message, Open):
                 for request in message.watches:
                     w = message.client, request.watch_id
-                    _not_open(own, w)
+                    _set_not_open(own, w)
                     own.set(spec.canceled, (w,), False)
                     own.assign(spec.next_revision, (w,), request.start_revision)
             elif isinstance(message, Snapshot):
-                sender_history = history(message.log)
+                sender_history = compute_history(message.log)
                 own.assign(spec.current_revision, (message.member,), sender_history.revision)
                 own.assign(spec.compact_revision, (message.member,), max(sender_history.compact_revision, REVISION_0))
-                _close(own, spec.removed, (message.member,), removed(message.backend, message.log))
+                _close(own, spec.removed, (message.member,), find_removed(message.backend, message.log))
         return self._known[key]
 
     # ---- clients
 
-    def _of_client(self, client: ClientComponent, before: Client, cause: object, after: Client) -> Abstract:
-        known = self.client(client, before)
+    def _map_client_step(self, client: ClientComponent, before: Client, cause: object, after: Client) -> Abstract:
+        known = self.map_client(client, before)
         calls = list[Proposal]()
         if isinstance(cause, Sent):
-            known, calls = self._receiving(client, before, cause.response)
+            known, calls = self._map_response(client, before, cause.response)
         elif isinstance(cause, Ended):
-            calls = [("stream_ends", {"w": w}) for w in _live(client, before)]
-        return _abstract(Half, known, calls, self.client(client, after), range(2), {})
+            calls = [("stream_ends", {"w": w}) for w in _list_live_watchers(client, before)]
+        return _assemble_step(ClientHalf, known, calls, self.map_client(client, after), range(2), {})
 
-    def client(self, client: ClientComponent, state: Client) -> Known:
+    def map_client(self, client: ClientComponent, state: Client) -> Known:
         """Map where a client's watches resume and, while it has no stream, that none is open."""
         resume_points = tuple(
-            (watched.next_revision(request.start_revision), watched.compacted > 0)
+            (watched.compute_next_revision(request.start_revision), watched.compacted > 0)
             for request, watched in zip(client.requests, state.watches, strict=True)
         )
         key = client.number, resume_points, state.member is None
@@ -232,22 +242,22 @@ class Map:
                 known.assign(spec.next_revision, (w,), revision)
                 known.set(spec.canceled, (w,), is_canceled)
                 if state.member is None and not is_canceled:
-                    _not_open(known, w)
+                    _set_not_open(known, w)
         return self._known[key]
 
-    def _receiving(self, client: ClientComponent, state: Client, response: WatchResponse) -> tuple[Known, list[Proposal]]:
+    def _map_response(self, client: ClientComponent, state: Client, response: WatchResponse) -> tuple[Known, list[Proposal]]:
         """Return what a client knows when a response or cancellation arrives, and the actions that deliver it."""
         assert response.header is not None
-        arriving = Response(1, changes(response.events), 0 if response.events else response.header.revision)
-        facts = _copy(self.client(client, state))
+        arriving = Response(1, collect_changes(response.events), 0 if response.events else response.header.revision)
+        facts = _copy(self.map_client(client, state))
         calls = list[Proposal]()
-        for request, w in zip(client.requests, _watchers(client), strict=True):
-            if w in _live(client, state) and is_for(request, response):
+        for request, w in zip(client.requests, _list_watchers(client), strict=True):
+            if w in _list_live_watchers(client, state) and is_for(request, response):
                 if response.canceled:
                     facts.set(spec.canceled, (w,), True)
                 else:
                     _set_in_flight(facts, w, (arriving,))
-                    calls.append(received(w, arriving))
+                    calls.append(map_delivery(w, arriving))
         return facts, calls
 
 
@@ -259,7 +269,7 @@ def _copy(known: Known) -> Known:
     )
 
 
-def _watcher(known: Known, number: int, watcher_view: WatcherView) -> None:
+def _map_watcher(known: Known, number: int, watcher_view: WatcherView) -> None:
     w = watcher_view.watcher
     known.assign(spec.served_by, (w,), number)
     for relation, group in GROUPS.items():
@@ -279,7 +289,7 @@ def _set_in_flight(known: Known, w: Watcher, responses: Iterable[Response]) -> N
         _close(known, spec.progress_at, (w, response.place), [(response.progress,)] if response.progress else ())
 
 
-def _not_open(known: Known, w: Watcher) -> None:
+def _set_not_open(known: Known, w: Watcher) -> None:
     """State that no member has the watch."""
     for relation in (spec.synced, spec.unsynced, spec.victim, spec.full):
         known.set(relation, (w,), False)
@@ -293,30 +303,30 @@ def _close(known: Known, relation: Relation, prefix: tuple[Any, ...], ends: Iter
     known.true.setdefault(relation, set()).update((*prefix, *end) for end in ends)
 
 
-def _watchers(client: ClientComponent) -> list[Watcher]:
+def _list_watchers(client: ClientComponent) -> list[Watcher]:
     return [(client.number, request.watch_id) for request in client.requests]
 
 
-def _live(client: ClientComponent, state: Client) -> list[Watcher]:
+def _list_live_watchers(client: ClientComponent, state: Client) -> list[Watcher]:
     """Return the watches that are not canceled."""
-    return [w for w, watched in zip(_watchers(client), state.watches, strict=True) if not watched.compacted]
+    return [w for w, watched in zip(_list_watchers(client), state.watches, strict=True) if not watched.compacted]
 
 
-def _abstract(
+def _assemble_step(
     kind: type[Abstract], before: Known, calls: Iterable[Proposal], after: Known, positions: range, values: Values
 ) -> Abstract:
     named = tuple(Call(name, tuple(arguments.items())) for name, arguments in calls)
-    return kind(before, NOTHING, named, after, NOTHING, _places(positions), values)
+    return kind(before, NOTHING, named, after, NOTHING, _declare_positions(positions), values)
 
 
-def _places(positions: range) -> Mapping[Sort, Sequence[int]]:
+def _declare_positions(positions: range) -> Mapping[Sort, Sequence[int]]:
     return {spec.Place: positions}
 
 
 # ---- positions that are stable across steps
 
 
-def all_places(model: Model) -> range:
+def list_all_positions(model: Model) -> range:
     """Return enough positions for all responses: one for every write and progress notification, for each watch and stream."""
     system = model.system
     budgets = {name: left or 0 for name, left in model.budgets.items()}
@@ -326,14 +336,14 @@ def all_places(model: Model) -> range:
     return range(1 + watches * streams * (budgets[PROPOSALS] + budgets[PROGRESS]))
 
 
-def lasting(positions: range, step: Abstract) -> Abstract:
+def extend_positions(positions: range, step: Abstract) -> Abstract:
     """Return the step over the positions of all responses. A client's half keeps only its effect."""
-    if isinstance(step, Half):
-        return replace(step, before=Known(), calls=(), elements=_places(positions))
-    return replace(step, elements=_places(positions))
+    if isinstance(step, ClientHalf):
+        return replace(step, before=Known(), calls=(), elements=_declare_positions(positions))
+    return replace(step, elements=_declare_positions(positions))
 
 
-def placed(step: Abstract, state: Structure) -> Abstract:
+def renumber_positions(step: Abstract, state: Structure) -> Abstract:
     """Return the step with each response's position replaced by its position among all that were sent so far."""
     free: int = max(state.values[spec.last_place].values())
     last = max(step.before.values.get(spec.last_place, {}).values(), default=0)
@@ -342,38 +352,38 @@ def placed(step: Abstract, state: Structure) -> Abstract:
     names: dict[tuple[Any, Any], int] = {
         (w, position): absolute
         for w in {w for w, _ in here}
-        for position, absolute in zip(_of(w, here), _of(w, in_flight), strict=False)
+        for position, absolute in zip(_list_positions(w, here), _list_positions(w, in_flight), strict=False)
     }
 
-    def through(w: Any, position: int) -> int:
+    def renumber(w: Any, position: int) -> int:
         return names.get((w, position), free + position - last)
 
-    def renamed(known: Known) -> Known:
+    def renumber_known(known: Known) -> Known:
         true = dict(known.true)
         closed = dict(known.closed)
         for relation in (spec.on_stream, spec.carries, spec.progress_at):
             for tuples in (true, closed):
                 if relation in tuples:
                     # The position is a tuple's second element. The slices allow for a closed prefix that has none.
-                    tuples[relation] = {(at[0], *map(through, at[:1], at[1:2]), *at[2:]) for at in tuples[relation]}
+                    tuples[relation] = {(at[0], *map(renumber, at[:1], at[1:2]), *at[2:]) for at in tuples[relation]}
         return Known(true, closed, known.values)
 
     calls = tuple(
         Call(
             name,
             tuple(
-                (parameter, through(dict(arguments).get("w"), value) if parameter == "i" else value)
+                (parameter, renumber(dict(arguments).get("w"), value) if parameter == "i" else value)
                 for parameter, value in arguments
             ),
         )
         for name, arguments in step.calls
     )
-    return replace(step, before=renamed(step.before), calls=calls, after=renamed(step.after))
+    return replace(step, before=renumber_known(step.before), calls=calls, after=renumber_known(step.after))
 
 
-def _of(w: Any, on_stream: Iterable[tuple[Any, ...]]) -> list[int]:
+def _list_positions(w: Any, on_stream: Iterable[tuple[Any, ...]]) -> list[int]:
     """Return the positions of the responses in flight to a watcher, in order."""
     return sorted(position for watcher, position in on_stream if watcher == w)
 
 
-WATCH = RefinementMap(spec.watch, leaves_out, read)
+WATCH = RefinementMap(spec.watch, list_unsupported, read)

@@ -8,14 +8,14 @@ import urllib3
 import yaml
 
 from kubeproof.conformance.conform.real.client import Client
-from kubeproof.conformance.serve.background import running
+from kubeproof.conformance.serve.background import serve_in_background
 from kubeproof.conformance.serve.server import Options
 
 
 @pytest.fixture(scope="module")
 def client(tmp_path_factory):
     folder = tmp_path_factory.mktemp("server")
-    with running(Options(kubeconfig=str(folder / "kubeconfig")), folder / "run.ndjson") as cluster:
+    with serve_in_background(Options(kubeconfig=str(folder / "kubeconfig")), folder / "run.ndjson") as cluster:
         config = yaml.safe_load(cluster.kubeconfig.read_text())
         authority = b64decode(config["clusters"][0]["cluster"]["certificate-authority-data"]).decode()
         with urllib3.connection_from_url(

@@ -12,9 +12,9 @@ import urllib3
 from kubeproof.conformance.conform.real.client import Client
 from kubeproof.conformance.conform.real.gate import NO_RESPONSE, Gate, get_version
 from kubeproof.conformance.conform.real.waiting import wait_for
-from kubeproof.conformance.record.kubernetes.client import lines_of
+from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.serve.credentials import certificate, write_certificate
+from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 
 NODES = "/api/v1/nodes"
 
@@ -22,7 +22,7 @@ NODES = "/api/v1/nodes"
 @pytest.fixture
 def gated(client, tmp_path):
     client.clear()
-    certificate_file, key_file = write_certificate(certificate("127.0.0.1", datetime.now(UTC)), tmp_path)
+    certificate_file, key_file = write_certificate(generate_certificate("127.0.0.1", datetime.now(UTC)), tmp_path)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate_file, key_file)
     with closing(Gate(client.pool, tls)) as gate, urllib3.connection_from_url(gate.url, ca_certs=str(certificate_file)) as pool:
@@ -53,7 +53,7 @@ def test_events_go_singly_up_to_the_revision_of_a_frozen_collection(client, gate
         query = f"resourceVersion={get_version(component.require('GET', NODES))}"
     headers = {"Authorization": f"Bearer {client.token}"}
     with component.pool.urlopen("GET", f"{NODES}?watch=true&{query}", headers=headers, preload_content=False) as watch:
-        events = (json.loads(line) for line in lines_of(watch))
+        events = (json.loads(line) for line in stream_lines(watch))
         if streams_its_list:
             assert [next(events)["type"], next(events)["type"]] == ["ADDED", "BOOKMARK"]
         informer = wait_for(lambda: gate.informers.get("nodes"), "the informer", Limits())

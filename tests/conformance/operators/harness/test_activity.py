@@ -30,7 +30,7 @@ input()
 """Says when its new thread is in a computation during which it never sleeps."""
 
 
-@pytest.mark.skipif(not isinstance(activity.probe(), activity.ThreadProbe), reason="needs the states of threads")
+@pytest.mark.skipif(not isinstance(activity.get_probe(), activity.ThreadProbe), reason="needs the states of threads")
 @pytest.mark.parametrize("open_max", [activity.OPEN_MAX, 0])
 @pytest.mark.parametrize("change", ["add", "replace"])
 def test_a_new_thread_that_computes_is_seen(monkeypatch: pytest.MonkeyPatch, change: str, open_max: int) -> None:

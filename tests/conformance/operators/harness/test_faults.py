@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.operators.harness.faults import describe, second_faults, single_faults
+from kubeproof.conformance.operators.harness.faults import describe, list_second_faults, list_single_faults
 from kubeproof.conformance.operators.harness.inputs import AT_WRITES, Fault, FaultKind, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, Record
 from kubeproof.conformance.operators.harness.runner import Harness
@@ -98,7 +98,7 @@ def test_a_restart_is_stale_only_if_the_client_allows_it(is_allowed: bool) -> No
     assert record.ending.reason == "completed"
     assert (record.reached != (None,)) == is_allowed
     assert ((2, "delete", "a-1") in written(record)) == is_allowed
-    assert any(each.kind == "stale-restart" for each in single_faults(tested, [record])) == is_allowed
+    assert any(each.kind == "stale-restart" for each in list_single_faults(tested, [record])) == is_allowed
 
 
 @pytest.mark.long
@@ -107,7 +107,7 @@ def test_a_kind_is_stale_only_from_the_step_that_first_lists_it() -> None:
     record = run(tested, judge=Counts([2, 3]))
     assert record.stale_lists == {WIDGETS: 0, "configmaps": 0}
     for since, steps in ((0, [1, 2]), (2, [2])):
-        faults = single_faults(tested, [record._replace(stale_lists={"configmaps": since})])
+        faults = list_single_faults(tested, [record._replace(stale_lists={"configmaps": since})])
         assert [each.step for each in faults if each.kind == "stale-restart"] == steps
 
 
@@ -164,7 +164,7 @@ def test_a_fault_whose_point_does_not_come() -> None:
 def test_a_second_fault_on_the_recovery_path() -> None:
     tested, first = operator(), at("reject", "a-2")
     with Harness(tested) as harness:
-        later = second_faults(tested, harness.run(OperatorTest((first,), startup=STARTUP), Counts([2])))
+        later = list_second_faults(tested, harness.run(OperatorTest((first,), startup=STARTUP), Counts([2])))
         assert {each.point for each in later} == {first.point}
         record = harness.run(OperatorTest((first, at("kill-after", "a-2")), startup=STARTUP), Counts([2]))
     assert (record.ending.reason, record.reached) == ("completed", (2, 3))
@@ -175,7 +175,7 @@ def test_points_of_invented_names_have_no_name() -> None:
     tested = operator("invents")
     with Harness(tested) as harness:
         records = [harness.run(OperatorTest(seed=seed, startup=STARTUP), Counts([2])) for seed in (1, 2)]
-        fault = [each for each in single_faults(tested, records) if each.kind == "kill-after"][1]
+        fault = [each for each in list_single_faults(tested, records) if each.kind == "kill-after"][1]
         assert fault == at("kill-after", "*", number=2)
         assert harness.run(OperatorTest((fault,), startup=STARTUP), Counts([2])).reached == (3,)
 
@@ -183,7 +183,7 @@ def test_points_of_invented_names_have_no_name() -> None:
 def test_the_faults_of_an_operator() -> None:
     tested = operator("elect", steps=[CREATE, DELETE])
     record = run(tested, judge=Counts([2, 0]))
-    faults = single_faults(tested, [record])
+    faults = list_single_faults(tested, [record])
     kinds = [kind for kind in AT_WRITES if kind != "outage"]  # no timer runs, so it would equal kill-after
     freezes = [f"freeze {step}{lag}" for step in (1, 2) for lag in ("", ", behind in configmaps", f", behind in {WIDGETS}")]
     at_writes = [f"{kind} 1 create configmaps default/a-{number} #1" for kind in kinds for number in (1, 2)]
@@ -211,7 +211,7 @@ def test_a_correct_operator_survives(kinds: tuple[str, ...]) -> None:
     tested, judge = operator("elect", "any-version", steps=[CREATE] if kinds else [CREATE, GROW]), Counts([2, 3], most=3)
     with Harness(tested) as harness:
         plain = harness.run(OperatorTest(startup=STARTUP), judge)
-        faults = [each for each in single_faults(tested, [plain]) if each.kind in kinds or not kinds]
+        faults = [each for each in list_single_faults(tested, [plain]) if each.kind in kinds or not kinds]
         assert faults
         for fault in faults:
             record = harness.run(OperatorTest((fault,), startup=plain.startup), judge)

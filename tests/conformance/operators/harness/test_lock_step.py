@@ -98,7 +98,7 @@ def test_an_operator_that_computes_is_not_at_rest(wrapper: tuple[str, ...]) -> N
 
 @pytest.mark.long
 def test_without_the_states_of_threads(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(idleness, "probe", SamplingProbe)
+    monkeypatch.setattr(idleness, "get_probe", SamplingProbe)
     record = run(operator(), at("kill-after", "a-1"), judge=Counts([2]), patience_s=5)
     assert (record.ending.reason, record.reached) == ("completed", (2,))
 
@@ -207,5 +207,5 @@ def test_a_step_outlasts_the_second_of_a_rollout(monkeypatch: pytest.MonkeyPatch
     cluster = Cluster(operator(), Snapshot(), "")
     monkeypatch.setattr(time, "time", lambda: 1_900_000_000.25)
     request = create(f"/{resource}", DEPLOYMENT if waits else {"metadata": {"name": "a"}})
-    assert cluster.begin(request, Origin(OPERATOR, "create", completes=lambda write: write))[1].code == 201
-    assert max(0, cluster.rest_of_rollout_second()) == 0.75 * waits
+    assert cluster.start_request(request, Origin(OPERATOR, "create", completes=lambda write: write))[1].code == 201
+    assert max(0, cluster.compute_rollout_wait_s()) == 0.75 * waits

@@ -18,4 +18,4 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 )
 def test_what_differs_between_runs_is_no_part_of_a_name(metadata, expected):
     change = Write("", "pods", None, {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "default"} | metadata})
-    assert Points(()).next(1, "create", "", change).name == f"default/{expected}"
+    assert Points(()).name_write(1, "create", "", change).name == f"default/{expected}"

@@ -12,7 +12,7 @@ import psutil
 import pytest
 
 from kubeproof.conformance.operators.harness import deployment, idleness
-from kubeproof.conformance.operators.harness.environment import launch
+from kubeproof.conformance.operators.harness.environment import prepare_launch
 from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate
@@ -95,7 +95,7 @@ def test_the_settings_of_go_are_only_defaults(
 ) -> None:
     monkeypatch.setattr(os, "environ", {"GOGC": callers} if callers else {})
     given = operator(environment={"GOGC": planned} if planned else {})
-    found = launch(given, 1, tmp_path, Host(), "https://127.0.0.1:1", Certificate(b"", b""), "token").environment
+    found = prepare_launch(given, 1, tmp_path, Host(), "https://127.0.0.1:1", Certificate(b"", b""), "token").environment
     assert (found["GOGC"], found["GOMAXPROCS"]) == (expected, "1")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.operators.harness.faults import describe, single_faults
+from kubeproof.conformance.operators.harness.faults import describe, list_single_faults
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, OperatorTest, Point, Step
 from kubeproof.conformance.operators.harness.races import list_races
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, Ending, Key, Record, RecordedRequest
@@ -85,7 +85,7 @@ def test_the_races_of_an_operator() -> None:
     tested = operator("careful", steps=[CREATE, GROW])
     with Harness(tested) as harness:
         record = harness.run(OperatorTest(startup=STARTUP), Counts([3, 4]))
-    races = list_races(tested, [record], single_faults(tested, [record]))
+    races = list_races(tested, [record], list_single_faults(tested, [record]))
     assert {
         f"fail-read 0 list {WIDGETS} * #1",
         "fail-read 2 get configmaps default/a-key #1",
@@ -107,10 +107,10 @@ def test_a_repeated_request_comes_after_all_that_differ() -> None:
 
 def test_only_a_timer_makes_a_repeated_request_a_poll() -> None:
     silence = Silence()
-    silence.requested("GET", "/a", 200)
+    silence.note_request("GET", "/a", 200)
     assert not silence.is_poll("GET", "/a")
-    silence.slept(1)
+    silence.note_sleep(1)
     assert (silence.is_poll("GET", "/a"), silence.is_poll("GET", "/b")) == (True, False)
-    silence.changed()
-    silence.slept(1)
+    silence.note_change()
+    silence.note_sleep(1)
     assert not silence.is_poll("GET", "/a")

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from kubeproof.conformance.operators.harness.faults import describe, single_faults
+from kubeproof.conformance.operators.harness.faults import describe, list_single_faults
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, Key
@@ -16,8 +16,8 @@ from kubeproof.conformance.operators.harness.replacement import Replacement
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.systems.kubernetes.objects.fields import has, seconds
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.objects.fields import has, parse_epoch_seconds
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers.deployment import Rollout
@@ -51,7 +51,7 @@ class Impatient:
 def plan(tmp_path):
     def read(replaces, steps, command=None, **keys):
         (tmp_path / "plan.yaml").write_text(json.dumps({"replaces": replaces, "steps": steps, "nodes": 1} | keys))
-        return read_plan(str(tmp_path / "plan.yaml")).operator(command or (REFERENCE, *replaces))
+        return read_plan(str(tmp_path / "plan.yaml")).make_operator(command or (REFERENCE, *replaces))
 
     return read
 
@@ -88,7 +88,7 @@ def test_the_rules_get_the_grace_period_of_the_command(flags, grace_s):
 
 def test_the_rules_about_converged_states_and_their_controllers_exist():
     for id_, names in ESTABLISHED_BY.items():
-        assert CONVERGED in all_rules()[id_].kinds
+        assert CONVERGED in load_all_rules()[id_].kinds
         assert {*names} <= {SCHEDULER, *ACCOUNTS}
 
 
@@ -131,7 +131,7 @@ def test_the_violation_of_a_former_leader_is_marked(plan):
 def test_the_cluster_goes_on_during_an_outage(plan):
     operator = plan(["job-controller"], [{"create": JOB}])
     plain = run(operator)
-    outage = next(each for each in single_faults(operator, [plain]) if each.kind == "outage")
+    outage = next(each for each in list_single_faults(operator, [plain]) if each.kind == "outage")
     sentence = describe(outage, plain.kinds, plain.title)
     assert sentence.startswith("the controller manager is killed after it creates ")
     assert sentence.endswith(" and the cluster goes on without a leader for a time")
@@ -150,7 +150,7 @@ def test_no_time_in_a_pod_is_in_the_future(plan):
     assert "finishedAt" in text
     # The reference skips its waits, so the time to compare with is that of the API server after the step.
     [now] = [each.new["metadata"]["creationTimestamp"] for each in record.writes if each.key.name == "now"]
-    assert max(map(seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= seconds(now)
+    assert max(map(parse_epoch_seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= parse_epoch_seconds(now)
 
 
 def test_a_refused_eviction_is_no_failure_and_dependents_can_be_orphaned(plan):

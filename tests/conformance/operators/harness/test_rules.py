@@ -87,13 +87,13 @@ def meddled(snapshot, seed: int, rounds: int = 12) -> Cluster:
     cluster, random = Cluster(widgets.operator(), snapshot, "", ("forward", "reverse")[seed % 2], seed), Random(seed)
 
     def send(request):
-        cluster.begin(named(request, "kube-controller-manager/replicaset-controller"), Origin(OPERATOR, "patch"))
+        cluster.start_request(named(request, "kube-controller-manager/replicaset-controller"), Origin(OPERATOR, "patch"))
 
     cluster.converge()
     for request in creations():
         send(request)
     for step in range(1, rounds):
-        cluster.begin_step(step)
+        cluster.start_step(step)
         while True:
             for _ in cluster.components.sync():
                 if random.random() < 0.02:
@@ -120,7 +120,7 @@ def test_an_operator_that_writes_what_controllers_own_raises_no_alarm(snapshot, 
 def test_a_load_balancer_that_the_operator_leaks_is_found(snapshot):
     cluster = meddled(snapshot, 0, rounds=0)
     cluster.converge()
-    cluster.begin(merge(f"{CORE}/services/web", {"metadata": {"finalizers": None}}), Origin(OPERATOR, "patch"))
+    cluster.start_request(merge(f"{CORE}/services/web", {"metadata": {"finalizers": None}}), Origin(OPERATOR, "patch"))
     sentence = cluster.rules.violated["balancers_have_a_service"].sentence
     assert sentence.startswith("operator updates Service default/web: ")
 
@@ -130,9 +130,9 @@ def test_a_revision_that_the_operator_has_taken_away_is_still_used(snapshot):
     cluster.converge()
     (revision,) = (key.name for key in cluster.objects if key.resource.startswith("controllerrev") and key.name.startswith("db"))
     foreign = {"metadata": {"ownerReferences": None, "labels": {"app": "other"}}}
-    cluster.begin(merge(f"{APPS}/controllerrevisions/{revision}", foreign), Origin(OPERATOR, "patch"))
+    cluster.start_request(merge(f"{APPS}/controllerrevisions/{revision}", foreign), Origin(OPERATOR, "patch"))
     cluster.converge()
-    cluster.begin(Request("DELETE", f"{CORE}/pods/db-1"), Origin(OPERATOR, "delete"))
+    cluster.start_request(Request("DELETE", f"{CORE}/pods/db-1"), Origin(OPERATOR, "delete"))
     cluster.converge()
     assert cluster.rules.violated == {}
 

@@ -96,11 +96,11 @@ REPEATED = (*KNOWS_LOST[:-1], Event(WRITE, PutRequest(KEYS[0], b"2")), G)
 
 def test_what_comes_about_as_it_must_is_what_must_hold() -> None:
     for state in (after(), after(W, L, G, W, D), after(*KNOWS_LOST, D, L, G, bump=3)):
-        assert all(each.holds(state) for each in properties.always(Options()))
+        assert all(each.holds(state) for each in properties.list_invariants(Options()))
 
 
 def holds(id_: str, state: Cluster) -> bool:
-    [asked] = [each for each in properties.always(Options()) if each.id == id_]
+    [asked] = [each for each in properties.list_invariants(Options()) if each.id == id_]
     return asked.holds(state)
 
 
@@ -125,4 +125,4 @@ def test_every_property_can_be_broken(broken: str, by: Cluster) -> None:
 
 
 def test_a_client_without_a_watch_may_believe_anything() -> None:
-    assert all(each.holds(after(*KNOWS_LOST[:-1], bump=3)) for each in properties.always(Options()))
+    assert all(each.holds(after(*KNOWS_LOST[:-1], bump=3)) for each in properties.list_invariants(Options()))

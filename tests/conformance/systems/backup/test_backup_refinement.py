@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Step
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster
 from kubeproof.conformance.systems.backup.model.system import (
@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.backup.model.system import (
     WRITE,
     BackupSystem,
 )
-from kubeproof.conformance.systems.backup.refinement import Map, world
+from kubeproof.conformance.systems.backup.refinement import Map, build_world
 from kubeproof.conformance.systems.store.model.menu import KEYS
 from kubeproof.impl.store.requests import CompactionRequest, PutRequest
 from kubeproof.models import backup as spec
@@ -53,9 +53,9 @@ def after(*events: Event) -> Cluster:
 
 def verdict(before: Cluster, event: Event, state: Cluster, ignoring: frozenset[Symbol] = frozenset()) -> str:
     """Why a step is refused; nothing if it is not."""
-    common = world(MODEL)
+    common = build_world(MODEL)
     try:
-        Judge(spec.backup, common, ignoring).judge(Map(common).abstract((0, before, event, Step(state))))
+        StepChecker(spec.backup, common, ignoring).check(Map(common).abstract((0, before, event, Step(state))))
     except NotAllowed as why:
         return why.reason
     return ""

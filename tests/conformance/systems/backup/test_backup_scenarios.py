@@ -11,11 +11,11 @@ from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model import labels
 
-WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("backup-")]
+WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("backup-")]
 
 
 def broken_by(**settings: Any) -> str | None:

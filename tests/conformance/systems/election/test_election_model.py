@@ -14,7 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Property, Step
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election import model as election
@@ -52,12 +52,12 @@ def explored(model: Model) -> Exploration:
 
 def taken(model: Model, *names: str) -> GlobalState:
     """The state after these events, each `a: name`, or `name` for time."""
-    state = first_state(model)
+    state = make_initial_state(model)
     for name in names:
         who, _, what = name.rpartition(": ")
         found = [
             reached
-            for action, reached in successors(model, state)
+            for action, reached in generate_successors(model, state)
             if action.name == what and who in ("", model.component_names[action.component])
         ]
         assert found, f"{name} cannot happen in {[model.describe(local) for local in state.locals]}"
@@ -118,10 +118,10 @@ def test_a_failover_and_one_more_lead_to_an_equal_state() -> None:
 
 def within(model: Model, depth: int) -> set[GlobalState]:
     """States that are reached in so many steps."""
-    level = {first_state(model)}
+    level = {make_initial_state(model)}
     seen = set(level)
     for _ in range(depth):
-        level = {reached for state in level for _, reached in successors(model, state)} - seen
+        level = {reached for state in level for _, reached in generate_successors(model, state)} - seen
         seen |= level
     return seen
 
@@ -194,10 +194,10 @@ def test_the_version_of_an_answer_under_way_ages_with_the_lease() -> None:
     assert answer is not None
     assert answer.resource_version == versions.CURRENT
     assert candidate(state, 1).elector.observed_version == versions.STALE
-    assert versions.aged_answer(answer, versions.STALE).resource_version == versions.OTHER_STALE
-    assert versions.aged_answer(answer, versions.CURRENT).resource_version == versions.STALE
+    assert versions.age_response(answer, versions.STALE).resource_version == versions.OTHER_STALE
+    assert versions.age_response(answer, versions.CURRENT).resource_version == versions.STALE
     old = answer._replace(resource_version=versions.STALE)
-    assert versions.aged_answer(old, versions.STALE) == old
+    assert versions.age_response(old, versions.STALE) == old
 
 
 # ---- requests that are given up
@@ -274,27 +274,27 @@ def test_the_rate_is_reached(k: int) -> None:
 def test_time_does_not_pass_over_a_timer() -> None:
     model = election.model(candidates=1, renew_deadline=2)
     state = taken(model, *A_LEADS, "tick", "tick")
-    assert {action.name for action, _ in successors(model, state)} == {"lease_update", "elector_deadline_exceeded"}
+    assert {action.name for action, _ in generate_successors(model, state)} == {"lease_update", "elector_deadline_exceeded"}
 
 
 def test_who_is_paused_does_nothing_while_its_clock_goes_on() -> None:
     model = election.model(candidates=1, pauses=1)
     state = taken(model, *A_LEADS, "a: process_pause", "tick", "tick", "tick")
     assert candidate(state).elector.deadline_left == 0
-    assert {action.name for action, _ in successors(model, state)} == {"lease_update", "process_resume", "tick"}
+    assert {action.name for action, _ in generate_successors(model, state)} == {"lease_update", "process_resume", "tick"}
     answered = candidate(taken(model, *A_LEADS, "a: process_pause", "tick", "a: lease_update"))
     assert answered.paused
     assert answered.answer is not None
     assert answered.elector.phase is Phase.RENEW
     resumed = taken(model, *A_LEADS, "a: process_pause", "tick", "tick", "tick", "a: process_resume")
     assert candidate(resumed).elector.guarded
-    assert "tick" not in {action.name for action, _ in successors(model, resumed)}
+    assert "tick" not in {action.name for action, _ in generate_successors(model, resumed)}
 
 
 def test_the_guarded_work_returns_in_time() -> None:
     model = election.model(candidates=1, drain=1, cancels=1)
     state = taken(model, *A_LEADS, "a: elector_cancel", "tick")
-    assert {action.name for action, _ in successors(model, state)} == {"elector_work_returned"}
+    assert {action.name for action, _ in generate_successors(model, state)} == {"elector_work_returned"}
 
 
 def test_nobody_who_does_not_run_is_paused() -> None:

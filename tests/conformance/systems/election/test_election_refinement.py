@@ -14,11 +14,11 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Model, Step, Transition
-from kubeproof.conformance.refinement.judge import ghost_guards
+from kubeproof.conformance.refinement.judge import find_ghost_guards
 from kubeproof.conformance.refinement.locality import Locality
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.election.model.candidate import PAUSES, TICK, WRITE, Candidate, Write
 from kubeproof.conformance.systems.election.model.lease import Lease, Resource
 from kubeproof.conformance.systems.election.refinement import BY_CANDIDATE, ELECTION
@@ -68,7 +68,7 @@ SIZES = {
 
 
 def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("election-")]
+    return [path.stem for path in list_shipped(group) if path.stem.startswith("election-")]
 
 
 REFINING = [*(each for each in named("quick") if each not in (*RELEASES_FIRST, *TIMING, *LEFT_OUT)), *SIZES]
@@ -183,7 +183,7 @@ def test_what_is_harmless_is_allowed(name: str) -> None:
 
 
 def test_only_the_time_of_answers_is_assumed_of_the_world() -> None:
-    erased = {f"{action.name}.{guard}" for action in spec.election.actions.values() for guard in ghost_guards(action)}
+    erased = {f"{action.name}.{guard}" for action in spec.election.actions.values() for guard in find_ghost_guards(action)}
     assert erased == {f"elector_{got}.answered_in_time" for got in ("acquired", "recovered", "renewed", "retaken")}
     assert spec.ANSWERS in spec.election.properties["one_guarded_leader"].assumes
 
@@ -221,7 +221,7 @@ ALONE = {spec.lease_version: ("lease_update", "lease_release"), spec.highest_tok
 
 
 def test_actions_read_and_change_what_is_their_owners() -> None:
-    breaches = set(Locality(OWN, SENT).breaches(BY_CANDIDATE))
+    breaches = set(Locality(OWN, SENT).find_breaches(BY_CANDIDATE))
     owners = {each for each in breaches for symbol, actions in ALONE.items() if symbol.name in each and each.startswith(actions)}
     assert breaches - owners == {
         "elector_try.new_request reads that sent is false",  # of one's own request, as own_request says

@@ -8,15 +8,15 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, list_shipped, load
 from kubeproof.conformance.systems.election import model as election
 from kubeproof.impl.election import KNOWN_BUGS
 
-NAMES = {group: [path.stem for path in shipped(group) if path.stem.startswith("election-")] for group in (QUICK, FULL, BUGS)}
+NAMES = {group: [path.stem for path in list_shipped(group) if path.stem.startswith("election-")] for group in (QUICK, FULL, BUGS)}
 
 
 def test_every_bug_has_a_scenario() -> None:
@@ -26,9 +26,9 @@ def test_every_bug_has_a_scenario() -> None:
 @pytest.mark.parametrize("name", NAMES[FULL])
 def test_big_scenarios_can_be_made(name: str) -> None:
     scenario = load(name)
-    assert scenario.pinned()
+    assert scenario.get_pinned_count()
     model = scenario.model()
-    assert list(successors(model, first_state(model)))
+    assert list(generate_successors(model, make_initial_state(model)))
 
 
 @pytest.mark.long

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
@@ -15,15 +15,15 @@ from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.election import model as election
-from kubeproof.conformance.systems.election.model.zones import Zone, Zones, with_elapsed
+from kubeproof.conformance.systems.election.model.zones import Zone, Zones, replace_elapsed
 from tests.sampling import sample
 
 
 def states_by_ticks(model: Model) -> set[GlobalState]:
-    reached = {first_state(model)}
+    reached = {make_initial_state(model)}
     waiting = list(reached)
     while waiting:
-        for _, state in successors(model, waiting.pop()):
+        for _, state in generate_successors(model, waiting.pop()):
             if state not in reached:
                 reached.add(state)
                 waiting.append(state)
@@ -32,11 +32,11 @@ def states_by_ticks(model: Model) -> set[GlobalState]:
 
 def states_in(zones: Zones, zone: Zone) -> set[GlobalState]:
     """Every reading of the clocks that the bounds allow, as a state that counts ticks."""
-    clocks, bounds = zones.clocks(zone.state), zone.bounds
+    clocks, bounds = zones.list_clocks(zone.state), zone.bounds
     every = range(len(bounds))
     spans = [range(-bounds[0][clock], bounds[clock][0] + 1) for clock in every]
     return {
-        with_elapsed(zone.state, ((each.candidate, each.timer, ticks) for each, ticks in zip(clocks, read[1:], strict=True)))
+        replace_elapsed(zone.state, ((each.candidate, each.timer, ticks) for each, ticks in zip(clocks, read[1:], strict=True)))
         for read in product(*spans)
         if all(read[i] - read[j] <= bounds[i][j] for i in every for j in every)
     }

@@ -11,7 +11,13 @@ import click
 import pytest
 
 from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.systems.election.failover_time import Timing, cut_off, failures, outage_survived, takeover
+from kubeproof.conformance.systems.election.failover_time import (
+    Timing,
+    analyze_failures,
+    compute_step_down_time,
+    compute_survivable_outage,
+    compute_takeover_time,
+)
 from kubeproof.impl.election.options import Options
 from tests.conformance.systems.election import elector_times
 
@@ -29,11 +35,11 @@ def in_ticks(lease: int, renew: int, retry: int, releases: bool = False) -> Opti
 def test_the_elector_takes_these_times(seconds: tuple[int, int, int], releases: bool) -> None:
     """The longest sleeps start just after a write and just before the expiry, which for the elector is a tick."""
     timing, options = Timing(*map(Fraction, seconds), releases), in_ticks(*seconds, releases)
-    found = {each.name: each for each in failures(timing)}
+    found = {each.name: each for each in analyze_failures(timing)}
     first, last = elector_times.takeover(options)
-    assert takeover(timing) == (first * TICK, (last + 1) * TICK)
+    assert compute_takeover_time(timing) == (first * TICK, (last + 1) * TICK)
     assert found["release"].alone == tuple(each * TICK for each in elector_times.takeover(options, holder=""))
-    assert cut_off(timing) == tuple(each * TICK for each in elector_times.cut_off(options))
+    assert compute_step_down_time(timing) == tuple(each * TICK for each in elector_times.cut_off(options))
     assert found["pause"].together == elector_times.resumed(options)[1] * TICK
 
 
@@ -47,7 +53,7 @@ def test_the_elector_survives_every_shorter_outage_and_no_other(seconds: tuple[i
         renewals = [elector_times.renewed_after(options, range(start, start + ticks + 1)) for start in starts]
         return all(each is not None and each < taken for each in renewals)
 
-    longest = int(outage_survived(Timing(*map(Fraction, seconds))) / TICK)
+    longest = int(compute_survivable_outage(Timing(*map(Fraction, seconds))) / TICK)
     assert (survives(longest - 1), survives(longest)) == (True, False)
 
 
@@ -62,7 +68,7 @@ def test_a_partition_permits_two_leaders_exactly_if_the_timing_is_not_safe(
         ratio * Options(lease_duration=40, renew_deadline=renew, retry_period=retry, release_on_cancel=releases).guarded_ticks_max
     )
     for lease in (int(longest), int(longest) + 1):
-        found = {each.name: each for each in failures(Timing(*map(Fraction, (lease, renew, retry)), releases), ratio)}
+        found = {each.name: each for each in analyze_failures(Timing(*map(Fraction, (lease, renew, retry)), releases), ratio)}
         assert (found["partition"].together is None) is (lease > longest)
 
 
@@ -81,8 +87,8 @@ def test_default_timing() -> None:
 
 
 def test_a_lease_has_whole_seconds() -> None:
-    assert takeover(Timing(Fraction("12.9"))) == takeover(Timing(Fraction(12)))
-    assert takeover(Timing(Fraction(3), Fraction(2), Fraction("0.25"))).first == Fraction("2.25")
+    assert compute_takeover_time(Timing(Fraction("12.9"))) == compute_takeover_time(Timing(Fraction(12)))
+    assert compute_takeover_time(Timing(Fraction(3), Fraction(2), Fraction("0.25"))).first == Fraction("2.25")
     with pytest.raises(ValueError, match="at least 1s"):
         Timing(Fraction("0.9"), Fraction("0.5"), Fraction("0.1"))
 

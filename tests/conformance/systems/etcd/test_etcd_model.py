@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.etcd.model.client import (
     ClientComponent,
     Contradicted,
     Crashed,
-    made,
+    compute_expected_history,
 )
 from kubeproof.conformance.systems.etcd.model.member import NOW_MS, MemberComponent, Panicked, Running
 from kubeproof.conformance.systems.etcd.model.model import EtcdSystem
@@ -51,7 +51,7 @@ def test_states_are_whole_members() -> None:
     states = {step.state for _, _, _, step in steps() if isinstance(step.state, Running)}
     assert len(states) > 300
     for state in states:
-        restored = member.member(state).export(NOW_MS)
+        restored = member.restore_member(state).export(NOW_MS)
         assert restored == state.member
 
 
@@ -125,14 +125,16 @@ def test_a_client_is_contradicted(told: tuple[object, ...], promise: str) -> Non
     assert isinstance(state, Contradicted)
     assert state.promise == promise
     broken = [
-        each.id for each in properties.always(MemberOptions(), 2, alone=True) if each.components == 1 and not each.holds(state)
+        each.id
+        for each in properties.list_invariants(MemberOptions(), 2, alone=True)
+        if each.components == 1 and not each.holds(state)
     ]
     assert broken == [promise]
 
 
 def test_what_is_no_write_makes_nothing() -> None:
     published = InternalRaftRequest(2, ClusterMemberAttrSetRequest(1, "m1"))
-    assert made(Client((None, PUT, published))).revision == 2
+    assert compute_expected_history(Client((None, PUT, published))).revision == 2
 
 
 # ---- the properties of members
@@ -141,7 +143,7 @@ def test_what_is_no_write_makes_nothing() -> None:
 def broken(*states: Local) -> set[str]:
     """The properties that do not hold of these."""
     found = set()
-    for each in properties.always(MemberOptions(), 2, alone=True):
+    for each in properties.list_invariants(MemberOptions(), 2, alone=True):
         if each.components == 1:
             found |= {each.id for state in states if not each.holds(state)}
         elif not each.holds(*states):

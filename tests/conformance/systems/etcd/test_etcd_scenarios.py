@@ -8,15 +8,15 @@ import pytest
 
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, list_shipped, load
 from kubeproof.conformance.systems.etcd import model as etcd
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS
 from kubeproof.impl.raft.bugs import KNOWN_BUGS as RAFT_BUGS
 
-NAMES = {group: [path.stem for path in shipped(group) if path.stem.startswith("etcd-")] for group in (QUICK, FULL, BUGS)}
+NAMES = {group: [path.stem for path in list_shipped(group) if path.stem.startswith("etcd-")] for group in (QUICK, FULL, BUGS)}
 
 
 def test_scenarios_name_bugs_that_there_are() -> None:
@@ -44,9 +44,9 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> Non
 @pytest.mark.parametrize("name", NAMES[FULL])
 def test_big_scenarios_can_be_made(name: str) -> None:
     scenario = load(name)
-    assert scenario.pinned()
+    assert scenario.get_pinned_count()
     model = scenario.model()
-    assert list(successors(model, first_state(model)))
+    assert list(generate_successors(model, make_initial_state(model)))
 
 
 @pytest.mark.long

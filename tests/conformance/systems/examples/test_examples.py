@@ -58,7 +58,7 @@ def test_a_manager_that_changes_its_mind_is_found() -> None:
     assert [action.name for action, _ in steps] == ["prepare", "prepare", "receive", "receive", "abort", "commit"] or len(
         steps
     ) == 6
-    outcomes = [two_phase_commit.outcome(local) for local in steps[-1][1].locals]
+    outcomes = [two_phase_commit.get_outcome(local) for local in steps[-1][1].locals]
     assert {"committed", "aborted"} <= set(outcomes)
 
 

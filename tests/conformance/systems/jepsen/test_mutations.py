@@ -14,7 +14,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.histories import NEVER, REJECTED, UNKNOWN, Model, Operation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.jepsen.edn import Keyword, read
-from kubeproof.conformance.systems.jepsen.entries import logged_entries
+from kubeproof.conformance.systems.jepsen.entries import read_log_entries
 from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outcomes, sample
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.recorded import TESTDATA, needs_recordings
@@ -150,6 +150,6 @@ def test_edits_of_recorded_histories(tmp_path: Path) -> None:
     mutate(tmp_path / "history", appends, 5)
     registers = [
         {"process": process, "type": Keyword(type_), "f": Keyword(function), "value": [*value] if type(value) is tuple else value}
-        for _, process, type_, function, value in logged_entries("", (GIVEN / "jepsen-etcd" / "etcd_002.log").read_text())
+        for _, process, type_, function, value in read_log_entries("", (GIVEN / "jepsen-etcd" / "etcd_002.log").read_text())
     ]
     mutate(tmp_path / "history", registers[:60], 5)  # the oracle is exponential in the operations that time out

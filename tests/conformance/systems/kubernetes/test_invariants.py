@@ -20,7 +20,7 @@ OBJECTS = {
 
 def invariant(given, name="mine"):
     [found] = read_invariants({name: given}, "plan.yaml", lambda *keys: 6 + len(keys), taken=["available"])
-    return found.resolved([*KINDS, WIDGETS])
+    return found.resolve([*KINDS, WIDGETS])
 
 
 def holds(given):

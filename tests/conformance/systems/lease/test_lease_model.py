@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.explore.liveness import unrecoverable
+from kubeproof.conformance.explore.liveness import find_unrecoverable_path
 from kubeproof.conformance.explore.system import Local, Message, Transition
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.model.lease import Resource
@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.lease.model import labels, properties
 from kubeproof.conformance.systems.lease.model.client import Client, End, Keepalive, Result
 from kubeproof.conformance.systems.lease.model.describe import describe
 from kubeproof.conformance.systems.lease.model.log import Confirm, Deposed, Fetch, Granted, Hear, Log, Proposal
-from kubeproof.conformance.systems.lease.model.member import NOW_MS, Member, leads
+from kubeproof.conformance.systems.lease.model.member import NOW_MS, Member, is_leader
 from kubeproof.impl.etcd.leases import EXPIRY, NO_TERM, Leases, Output
 from kubeproof.impl.store import KeyValue, Server
 
@@ -72,7 +72,7 @@ def test_only_the_leader_of_the_newest_term_appends() -> None:
 
 
 def test_a_leader_hears_of_a_newer_term_before_it_has_its_entries() -> None:
-    members = [each for each in reached(two_members()) if isinstance(each, Member) and leads(each)]
+    members = [each for each in reached(two_members()) if isinstance(each, Member) and is_leader(each)]
     assert any(each.entries for each in members)
     assert all(entry.term <= each.leases.term for each in members for entry in each.entries)
 
@@ -91,7 +91,7 @@ def test_a_crash_loses_what_was_not_committed_and_nothing_else() -> None:
         assert isinstance(after, Member)
         assert after.entries == before.entries
         assert after.server.committed == after.server.written == before.server.committed
-        assert not leads(after)
+        assert not is_leader(after)
         assert not after.leases.waiting
 
 
@@ -138,13 +138,13 @@ def test_what_gets_stuck_is_found(wrong: type[Leases], stuck: set[str], monkeypa
     monkeypatch.setattr("kubeproof.conformance.systems.lease.model.member.Leases", wrong)
     exploration = Exploration(lease.model(keepalives=1, ttl=1, ticks=1, recovery=True), Limits(), numbered=True)
     exploration.search()
-    assert {each.id for each in exploration.model.recoverable if unrecoverable(exploration, each) is not None} == stuck
+    assert {each.id for each in exploration.model.recoverable if find_unrecoverable_path(exploration, each) is not None} == stuck
 
 
 # ---- every property can be broken
 
-LIVES = properties.Lives(ttl=2, clock_ratio=1)
-ALWAYS = properties.always(LIVES)
+LIVES = properties.MinimumLifetime(ttl=2, clock_ratio=1)
+ALWAYS = properties.define_invariants(LIVES)
 RENEWED = Keepalive(Result.RENEWED, 1, was_granted=True)
 
 
@@ -198,6 +198,6 @@ def test_two_owners_break_a_property() -> None:
 
 
 def test_a_fast_clock_shortens_what_a_lease_lives_for() -> None:
-    assert not LIVES.outlived(1)
-    assert properties.Lives(ttl=2, clock_ratio=2).outlived(1)
-    assert not LIVES.outlived(None)
+    assert not LIVES.may_have_expired(1)
+    assert properties.MinimumLifetime(ttl=2, clock_ratio=2).may_have_expired(1)
+    assert not LIVES.may_have_expired(None)

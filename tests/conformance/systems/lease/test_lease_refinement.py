@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Transition
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.refine import refine
 from kubeproof.conformance.systems.lease import model as lease
@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.lease.model import LeaseSystem
 from kubeproof.conformance.systems.lease.model.client import KEEP_ALIVE, Client
 from kubeproof.conformance.systems.lease.model.log import Appended, Campaign, Confirmation, Elected, Entry, Locked, Log, Proposal
 from kubeproof.conformance.systems.lease.model.member import CLOCK, Member
-from kubeproof.conformance.systems.lease.refinement.lease import BY_COMPONENT, LEASE, Map, world
+from kubeproof.conformance.systems.lease.refinement.lease import BY_COMPONENT, LEASE, Map, build_world
 from kubeproof.impl.store.requests import (
     LeaseCheckpoint,
     LeaseCheckpointRequest,
@@ -74,9 +74,9 @@ def verdict(system: str, step: Transition, ignoring: frozenset[Symbol] = frozens
     """Why a step is refused; nothing if it is not."""
     model, _ = some(system)
     assert isinstance(model.system, LeaseSystem)
-    common = world(model, model.system)
+    common = build_world(model, model.system)
     try:
-        Judge(BY_COMPONENT, common, ignoring).judge(Map(common, model.system).abstract(step))
+        StepChecker(BY_COMPONENT, common, ignoring).check(Map(common, model.system).abstract(step))
     except NotAllowed as why:
         return why.reason
     return ""

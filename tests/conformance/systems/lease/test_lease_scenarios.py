@@ -12,13 +12,13 @@ from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.election.model.labels import RESOURCE_LABELS
 from kubeproof.conformance.systems.lease import model as lease
 from kubeproof.conformance.systems.lease.model import labels
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS
 
-WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("lease-")]
+WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("lease-")]
 
 
 def test_scenarios_name_bugs_that_there_are() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from random import Random
 
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
@@ -106,9 +106,9 @@ FEATURES = {
 def walk(model: Model, seed: int, steps: int) -> Iterator[tuple[Action, GlobalState]]:
     """A random way; what arrives is more likely than what somebody does by himself, so that it leads somewhere."""
     random = Random(seed)
-    state = first_state(model)
+    state = make_initial_state(model)
     for _ in range(steps):
-        reached = list(successors(model, state))
+        reached = list(generate_successors(model, state))
         if not reached:
             return
         weights = [4 if action.name in ("receive", "write", "answer", "apply", "written") else 1 for action, _ in reached]

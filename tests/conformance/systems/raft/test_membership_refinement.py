@@ -14,11 +14,11 @@ import pytest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.inductive import hold_along
-from kubeproof.conformance.refinement.judge import ghost_guards
+from kubeproof.conformance.refinement.judge import find_ghost_guards
 from kubeproof.conformance.refinement.locality import Locality
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import Scenario, load, shipped
+from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load
 from kubeproof.conformance.systems.raft.model.member import ANSWER
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.refinement.membership import EMPTY, MEMBERSHIP, Halves, Place, Tree
@@ -86,7 +86,7 @@ HARMLESS = {
 
 
 def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("raft-")]
+    return [path.stem for path in list_shipped(group) if path.stem.startswith("raft-")]
 
 
 def scenario_of(name: str) -> Scenario:
@@ -177,7 +177,7 @@ def test_what_the_map_does_not_speak_of_is_named(scenario: str, expected: list[s
 
 
 def test_only_the_existence_of_history_is_left_to_invariants() -> None:
-    erased = {f"{action.name}.{guard}" for action in spec.membership.actions.values() for guard in ghost_guards(action)}
+    erased = {f"{action.name}.{guard}" for action in spec.membership.actions.values() for guard in find_ghost_guards(action)}
     justified = {"become_leader", "send_append", "receive_append", "advance_commit", "end_write"}
     assert erased == {*(f"{action}.justification" for action in justified), "become_leader.witness", "become_leader.top"}
     existence = {"every_commitment_is_justified", "every_write_is_justified"}
@@ -199,7 +199,7 @@ STATE = {symbol for symbol in spec.membership.symbols if not symbol.rigid and no
 
 
 def test_actions_read_and_change_own_tuples_and_what_was_sent() -> None:
-    assert list(Locality(STATE - SENT, SENT).breaches(spec.membership)) == []
+    assert list(Locality(STATE - SENT, SENT).find_breaches(spec.membership)) == []
 
 
 # ---- logs and configurations
@@ -213,7 +213,7 @@ def entry(term: int, index: int, changes: str | None = None) -> Entry:
 
 
 def configurations(*logs: tuple[Entry, ...]) -> list[Halves]:
-    tree = Tree.of(ConfState((1, 2, 3)), logs)
+    tree = Tree.build(ConfState((1, 2, 3)), logs)
     return [tree.configurations[log] for log in logs]
 
 
@@ -233,7 +233,9 @@ def test_a_vote_request_stands_for_the_only_log_that_it_can_mean() -> None:
     one, other = (*EMPTY, entry(1, 1), entry(2, 2)), (*EMPTY, entry(1, 1), entry(2, 2, "v4"))
 
     def asked(index: int, term: int, *logs: tuple[Entry, ...]) -> object:
-        return Tree.of(ConfState((1, 2, 3)), logs).asked_with(RaftMessage(MessageType.MsgVote, index=index, log_term=term))
+        return Tree.build(ConfState((1, 2, 3)), logs).find_candidate_log(
+            RaftMessage(MessageType.MsgVote, index=index, log_term=term)
+        )
 
     assert asked(2, 2, one) == one
     assert asked(2, 2, one, other) == Place(2, 2)

@@ -18,7 +18,7 @@ def test_a_scenario_is_named_after_its_bug_and_builds(id_: str, scenario: Scenar
     for bug in scenario.bugs:
         assert id_ == f"raft-{bug.replace('_', '-')}"
         assert bug in KNOWN_BUGS or bug in EXPLORED_APPLICATION_BUGS
-    assert scenario.pinned()
+    assert scenario.get_pinned_count()
     model = scenario.model()
     assert scenario.property in properties(model)
     assert properties(scenario.control().model()) == properties(model)

@@ -6,11 +6,11 @@ from collections.abc import Callable
 
 import pytest
 
-from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
+from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Local
 from kubeproof.conformance.systems.raft.model import process
-from kubeproof.conformance.systems.raft.model.canonical import canonical
-from kubeproof.conformance.systems.raft.model.model import model_of
+from kubeproof.conformance.systems.raft.model.canonical import canonicalize_node
+from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.impl.raft.state import NodeState
@@ -31,11 +31,11 @@ SETUPS = {
 
 
 def search(setup: Setup) -> set[GlobalState]:
-    model = model_of(setup)
-    seen = {first_state(model)}
+    model = build_raft_model(setup)
+    seen = {make_initial_state(model)}
     waiting = list(seen)
     while waiting:
-        for _, reached in successors(model, waiting.pop()):
+        for _, reached in generate_successors(model, waiting.pop()):
             if reached not in seen:
                 seen.add(reached)
                 waiting.append(reached)
@@ -47,7 +47,7 @@ def search(setup: Setup) -> set[GlobalState]:
 def test_nothing_is_dropped_that_matters(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     setup = SETUPS[name]
     reduced = search(setup)
-    monkeypatch.setattr(process, "canonical", keep_all)
+    monkeypatch.setattr(process, "canonicalize_node", keep_all)
     whole = search(setup)
     assert {state._replace(locals=tuple(map(dropping(setup), state.locals))) for state in whole} == reduced
     assert len(reduced) <= len(whole)
@@ -60,4 +60,4 @@ def keep_all(node: NodeState, _setup: Setup) -> NodeState:
 
 
 def dropping(setup: Setup) -> Callable[[Local], Local]:
-    return lambda state: state._replace(node=canonical(state.node, setup)) if isinstance(state, Running) else state
+    return lambda state: state._replace(node=canonicalize_node(state.node, setup)) if isinstance(state, Running) else state

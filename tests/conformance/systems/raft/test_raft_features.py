@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.raft.model.model import model_of
+from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.trace import RaftChecker
 from kubeproof.conformance.systems.raft.trace.raft_events import Event
 from tests.conformance.systems.raft.raft_walks import FEATURES, walk
@@ -31,7 +31,7 @@ def check(events: list[Event]) -> None:
 
 @pytest.mark.parametrize("feature", FEATURES)
 def test_ways_are_runs_that_the_checker_accepts(feature: str) -> None:
-    model = model_of(FEATURES[feature])
+    model = build_raft_model(FEATURES[feature])
     assert model.record is not None
     labels: Counter[str] = Counter()
     for seed in range(WALKS):
@@ -55,7 +55,7 @@ def hold(model: Model, state: GlobalState) -> None:
 
 def test_what_happens_in_a_search_is_all_that_was_announced() -> None:
     """Of a search that is big enough; elsewhere what never happened is told."""
-    model = model_of(FEATURES["single_voter"])
+    model = build_raft_model(FEATURES["single_voter"])
     exploration = Exploration(model, Limits())
     exploration.run()
     assert exploration.coverage()[1].keys() == set(model.labels)

@@ -9,14 +9,14 @@ import pytest
 
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Event, Local, Model, Property
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft import model as raft
 from kubeproof.conformance.systems.raft.model.client import Client
 from kubeproof.conformance.systems.raft.model.member import Members
-from kubeproof.conformance.systems.raft.model.prepare import prepared
+from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_state
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation, raft_events
@@ -41,12 +41,12 @@ CAMPAIGN, RESTART = Event("campaign"), Event("restart", costs="crashes")
 def test_it_visits_the_states_of_a_plain_search(model: Model) -> None:
     exploration = Exploration(model, Limits())
     exploration.run()
-    level, seen, levels = [first_state(model)], {first_state(model)}, []
+    level, seen, levels = [make_initial_state(model)], {make_initial_state(model)}, []
     while level:
         levels.append(len(level))
         following = []
         for state in level:
-            for _, reached in successors(model, state):
+            for _, reached in generate_successors(model, state):
                 if reached not in seen:
                     seen.add(reached)
                     following.append(reached)
@@ -84,7 +84,7 @@ def test_bounds_and_budgets_are_kept() -> None:
 def test_a_prepared_beginning_is_one_of_the_implementation() -> None:
     """Member 1 leads, everybody has applied its entry, the client has heard of it, and the way there is recorded, too."""
     setup = Setup(3, reads=1, slow_writes=2, slow_applies=3, candidates=1, elected=True)
-    first, way = prepared(setup)
+    first, way = prepare_initial_state(setup)
     members = [state for state in first if isinstance(state, Running)]
     assert [state.role is StateType.StateLeader for state in members] == [True, False, False]
     assert {(state.term, state.commit, state.applied, state.writes, state.applies) for state in members} == {(1, 1, 1, (), ())}
@@ -154,8 +154,8 @@ def test_the_way_to_a_correct_state_is_a_run_that_the_checker_accepts() -> None:
     """Any way will do: here one that restarts and loses things, too."""
     model = raft.model(3, terms=2, proposals=1, crashes=2, drops=1, duplicates=1, messages=4)
     actions: list[Action] = []
-    state = first_state(model)
-    while reached := list(successors(model, state)):
+    state = make_initial_state(model)
+    while reached := list(generate_successors(model, state)):
         action, state = reached[len(actions) % len(reached)]
         actions.append(action)
         if len(actions) == 60:

@@ -4,13 +4,13 @@ import random
 
 import pytest
 
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import GROUPS, load, shipped
+from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped, load
 
-OF_RAFT = [path.stem for group in GROUPS for path in shipped(group) if "system: raft\n" in path.read_text()]
+OF_RAFT = [path.stem for group in GROUPS for path in list_shipped(group) if "system: raft\n" in path.read_text()]
 
 
 def test_a_vote_is_a_sentence():
@@ -28,10 +28,10 @@ def test_random_steps_have_sentences_without_notation(first):
     choose = random.Random(first).choice
     for name in OF_RAFT[first::2]:
         model = load(name).model()
-        way, state = [], first_state(model)
-        while len(way) < 12 and (possible := [*successors(model, state)]):
+        way, state = [], make_initial_state(model)
+        while len(way) < 12 and (possible := [*generate_successors(model, state)]):
             way.append(choose(possible))
             state = way[-1][1]
-        for step in recorded.narrated(model, way):
+        for step in recorded.narrate_path(model, way):
             assert step.sentence.startswith((f"{step.actor} ", "the network ")), name
             assert "panics" in step.sentence or not ("Msg" in step.sentence or "State" in step.sentence), name

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.systems.raft.model.client import Applied, Client, Contradicted, Read, Served, receive
 from kubeproof.conformance.systems.raft.model.properties import CLIENT, COMMIT_QUORUM, MEMBERSHIP, PANIC, PAPER
-from kubeproof.conformance.systems.raft.model.recovery import recoverable
+from kubeproof.conformance.systems.raft.model.recovery import list_recovery_properties
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running
 from kubeproof.impl.raft.quorum import JointConfig, MajorityConfig
@@ -163,7 +163,7 @@ def test_a_client_hears_what_it_was_promised(state: Client, told: Applied | Serv
 
 def test_recovery_is_asked_only_where_it_is_promised() -> None:
     """A majority is up, nobody is cut off, and there are terms left; else nothing is claimed."""
-    [wanted] = recoverable(Setup(3, terms=3, recovery=True))
+    [wanted] = list_recovery_properties(Setup(3, terms=3, recovery=True))
     up = member(term=1)
     assert wanted.when(up, member(term=1, id_=2), Panicked(""))
     assert not wanted.when(up, Panicked(""), Panicked(""))
@@ -171,4 +171,4 @@ def test_recovery_is_asked_only_where_it_is_promised() -> None:
     assert not wanted.when(up, member(term=1, id_=2)._replace(cut_off=True), member(term=1, id_=3))
     assert not wanted.goal(leader(X, term=2, commit=1), up, up)
     assert wanted.goal(up, leader(X, (2, b""), term=2, commit=2), up)
-    assert recoverable(Setup(3)) == ()
+    assert list_recovery_properties(Setup(3)) == ()

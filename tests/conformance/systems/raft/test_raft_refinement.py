@@ -12,13 +12,13 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
-from kubeproof.conformance.refinement.judge import ghost_guards
+from kubeproof.conformance.refinement.judge import find_ghost_guards
 from kubeproof.conformance.refinement.locality import Locality
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import NOT_REFINED, How, explore
 from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.refinement.raft import RAFT
 from kubeproof.impl.raft.types import Entry, MessageType, StateType
@@ -50,7 +50,7 @@ SIZES = {
 
 
 def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("raft-") and load(path.stem).system == "raft"]
+    return [path.stem for path in list_shipped(group) if path.stem.startswith("raft-") and load(path.stem).system == "raft"]
 
 
 def model_of(name: str) -> Model:
@@ -166,7 +166,7 @@ def test_every_bug_is_refused_or_listed() -> None:
 
 
 def test_only_the_existence_of_history_is_left_to_invariants() -> None:
-    erased = {f"{action.name}.{guard}" for action in spec.raft.actions.values() for guard in ghost_guards(action)}
+    erased = {f"{action.name}.{guard}" for action in spec.raft.actions.values() for guard in find_ghost_guards(action)}
     justified = {"send_append", "send_heartbeat", "send_snapshot", "acknowledge_committed", "receive_old_snapshot"}
     assert erased == {*(f"{action}.justification" for action in justified), "send_snapshot.state"}
     assert {"every_commitment_is_justified", "logs_have_no_gaps"} < set(spec.raft.properties)
@@ -183,7 +183,7 @@ RAFT_IS_LOCAL = Locality(OWN, SENT)
 
 
 def test_actions_read_and_change_own_tuples_and_what_was_sent() -> None:
-    assert list(RAFT_IS_LOCAL.breaches(spec.raft)) == []
+    assert list(RAFT_IS_LOCAL.find_breaches(spec.raft)) == []
 
 
 def reads_of_another(do: Action, n: spec.Node, k: spec.Node, t: spec.Term) -> None:
@@ -220,7 +220,7 @@ def makes_of_another(do: Action, n: spec.Node, k: spec.Node) -> None:
 )
 def test_an_action_that_is_not_local_is_found(wrong: Callable[..., None], breach: str) -> None:
     action = Action.declared_by(wrong)
-    assert breach in RAFT_IS_LOCAL.breaches(replace(spec.raft, actions={action.name: action}))
+    assert breach in RAFT_IS_LOCAL.find_breaches(replace(spec.raft, actions={action.name: action}))
 
 
 # ---- planted bugs: each relation carries weight

@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Taken
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model import model
-from kubeproof.conformance.systems.raft.model.model import model_of
+from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.symmetry import Ids, rename
 from tests.conformance.systems.raft.raft_walks import FEATURES, walk
@@ -64,7 +64,7 @@ def taken(system: Any, component: int, state: Any, cause: Event | Message) -> tu
 @pytest.mark.long
 @pytest.mark.parametrize("setup", ALIKE.values(), ids=list(ALIKE))
 def test_renaming_commutes_with_every_local_step(setup: Setup) -> None:
-    built = model_of(setup)
+    built = build_raft_model(setup)
     for before, each in local_steps(built):
         for ids in permutations(range(setup.members)):
             cause = renamed_cause(each.cause, ids)
@@ -91,7 +91,7 @@ def local_steps(built: Model) -> Iterable[tuple[Any, Taken]]:
 @pytest.mark.parametrize("feature", FEATURES)
 def test_renaming_is_a_group_action(feature: str) -> None:
     """The identity changes nothing, and one renaming after the other is the two in one."""
-    built = model_of(FEATURES[feature])
+    built = build_raft_model(FEATURES[feature])
     members = FEATURES[feature].members
     values = {
         value for _, state in walk(built, 1, 40) for value in (*state.locals, *(each.message.body for each in state.messages))

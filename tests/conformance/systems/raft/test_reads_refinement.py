@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
-from kubeproof.conformance.refinement.judge import ghost_guards, without_ghosts
+from kubeproof.conformance.refinement.judge import erase_ghosts, find_ghost_guards
 from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.raft.model.client import Ask, Client, Served
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.refinement.reads import READS
@@ -105,7 +105,7 @@ def test_a_bug_is_a_step_that_no_action_allows(name: str, settings: tuple[str, .
 
 @pytest.mark.long
 def test_every_bug_of_reads_is_pinned() -> None:
-    of_raft = [path.stem for path in shipped(BUGS) if load(path.stem).system == "raft"]
+    of_raft = [path.stem for path in list_shipped(BUGS) if load(path.stem).system == "raft"]
     assert {name for name in of_raft if load(name).size.get("reads")} == set(REFUSED)
 
 
@@ -142,7 +142,7 @@ PROMISED = {
 
 
 def test_what_asks_for_history_is_promised_elsewhere() -> None:
-    erased = {f"{action.name}.{guard}" for action in spec.reads.actions.values() for guard in ghost_guards(action)}
+    erased = {f"{action.name}.{guard}" for action in spec.reads.actions.values() for guard in find_ghost_guards(action)}
     assert erased == set(PROMISED)
 
 
@@ -173,7 +173,7 @@ def test_a_lease_that_ends_at_one_member_is_no_passage_of_time() -> None:
 
 OWN = {spec.left, spec.committed, spec.leader, spec.numbered, spec.pending}
 STATE = {symbol for symbol in spec.reads.symbols if isinstance(symbol, Relation) and not symbol.rigid and not symbol.ghost}
-ACTIONS = [without_ghosts(action) for action in spec.reads.actions.values()]
+ACTIONS = [erase_ghosts(action) for action in spec.reads.actions.values()]
 GROW = (STATE - OWN) | {spec.left, spec.numbered}
 
 

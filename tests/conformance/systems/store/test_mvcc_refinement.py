@@ -7,11 +7,11 @@ from dataclasses import dataclass
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Message, Step
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.systems.store import model as store
 from kubeproof.conformance.systems.store.model import menu
 from kubeproof.conformance.systems.store.model.member import COMMIT, CRASH, READ, REPLAY, TELL, Entry, Member, MemberComponent
-from kubeproof.conformance.systems.store.refinement import Map, world
+from kubeproof.conformance.systems.store.refinement import Map, build_world
 from kubeproof.impl.store import KeyValue, Options, Server
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest, Request
 from kubeproof.models import mvcc as spec
@@ -42,9 +42,9 @@ def state_of(step: Step | None) -> Member:
 def verdict(before: Member, cause: Event | Request, state: Member, ignoring: frozenset[Symbol] = frozenset()) -> str:
     """Why a step is refused; nothing if it is not."""
     happens = cause if isinstance(cause, Event) else Message(0, Entry(cause), synchronous=True)
-    common = world(MODEL)
+    common = build_world(MODEL)
     try:
-        Judge(spec.mvcc, common, ignoring).judge(Map((MEMBER,)).abstract((0, before, happens, Step(state))))
+        StepChecker(spec.mvcc, common, ignoring).check(Map((MEMBER,)).abstract((0, before, happens, Step(state))))
     except NotAllowed as why:
         return why.reason
     return ""
@@ -127,13 +127,13 @@ def test_nothing_new_comes_before_the_log_is_replayed() -> None:
 class Stale(MemberComponent):
     """It answers reads as a store with another history does."""
 
-    def server(self, _: Member) -> Server:
+    def restore_server(self, _: Member) -> Server:
         return Server.restore(self.options, after(PUT, PUT, DELETE).server, 0)
 
 
 def test_reads_are_of_the_records() -> None:
-    common, state = world(MODEL), after(PUT, DELETE, PUT)
+    common, state = build_world(MODEL), after(PUT, DELETE, PUT)
     step = Map((Stale(Options(), 0, 1),)).abstract((0, state, Event(READ), Step(state)))
     with pytest.raises(NotAllowed) as why:
-        Judge(spec.mvcc, common).judge(step)
+        StepChecker(spec.mvcc, common).check(step)
     assert why.value.reason == "read.not_deleted"

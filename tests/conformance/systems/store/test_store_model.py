@@ -13,7 +13,7 @@ from kubeproof.conformance.explore.system import Step, Transition
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.store import model as store
 from kubeproof.conformance.systems.store.model import labels, menu, properties
-from kubeproof.conformance.systems.store.model.history import History, extended, history
+from kubeproof.conformance.systems.store.model.history import History, compute_history, extend_history
 from kubeproof.conformance.systems.store.model.member import NOW_MS, Entry, Member, MemberComponent
 from kubeproof.impl.store import Bugs, Options, Server
 from kubeproof.impl.store.requests import FROM_KEY, CompactionRequest, DeleteRangeRequest, PutRequest, Request
@@ -41,7 +41,7 @@ def test_a_log_makes_what_a_server_makes_of_it(seed: int) -> None:
     for index in range(1, 25):
         request = random.choice(REQUESTS)
         server.apply(index, request, NOW_MS)
-        made = extended(made, request)
+        made = extend_history(made, request)
         assert made_by(server) == made._replace(changes=())
         for revision in range(max(1, made.compact_revision), made.revision + 1):
             assert server.store.range(b"\x00", b"", revision).kvs == list(made.at(revision).values())
@@ -112,7 +112,7 @@ WRITTEN = (PUT, PutRequest(B, menu.VALUE), DELETE)
 
 def test_what_a_member_has_made_is_what_must_hold() -> None:
     state = member(*WRITTEN)
-    assert all(each.holds(*([state] * (each.components or 1))) for each in properties.always(Options()).values())
+    assert all(each.holds(*([state] * (each.components or 1))) for each in properties.make_invariants(Options()).values())
 
 
 @pytest.mark.parametrize(
@@ -127,13 +127,13 @@ def test_what_a_member_has_made_is_what_must_hold() -> None:
     ],
 )
 def test_a_member_that_has_made_something_else_breaks_a_property(broken: str, by: Member) -> None:
-    assert not properties.always(Options())[broken].holds(by)
+    assert not properties.make_invariants(Options())[broken].holds(by)
 
 
 def test_members_that_differ_break_a_property() -> None:
     log = (PUT, CompactionRequest(2), menu.PUT_AND_READ_PAST)
-    agree = properties.always(Options())["members_agree"].holds
+    agree = properties.make_invariants(Options())["members_agree"].holds
     assert agree(member(*log), member(*log, asked=False))
     assert not agree(member(*log), member(*log, asked=False, ranges_dropped_where_nobody_waits=True))
     assert not agree(member(PUT, PUT), member(PUT, PutRequest(A, b"w")))
-    assert history(log).revision == 2
+    assert compute_history(log).revision == 2

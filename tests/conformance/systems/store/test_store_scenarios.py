@@ -12,12 +12,12 @@ from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.store import model as store
 from kubeproof.conformance.systems.store.model import labels
 from kubeproof.impl.store import KNOWN_BUGS
 
-WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("store-")]
+WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("store-")]
 
 
 def test_scenarios_name_bugs_that_there_are() -> None:

@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from kubeproof.conformance.systems.store.answers.convert import request_of, response_of
+from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_response
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
-from kubeproof.conformance.systems.store.answers.writing import as_json
+from kubeproof.conformance.systems.store.answers.writing import serialize_message
 
 PUT = {"request_put": {"key": "k", "value": "\xff", "lease": 7}}
 
@@ -23,11 +23,11 @@ PUT = {"request_put": {"key": "k", "value": "\xff", "lease": 7}}
     ],
 )
 def test_requests(op: str, req: Any) -> None:
-    assert as_json(request_of(msgspec.convert({"op": op, "req": req, "resp": {}}, Exchange))) == req
+    assert serialize_message(convert_request(msgspec.convert({"op": op, "req": req, "resp": {}}, Exchange))) == req
 
 
 def test_responses() -> None:
     pair = {"key": "k", "create_revision": 2, "mod_revision": 3, "version": 2, "value": "v"}
     ranges = [{"response_range": {"header": {"revision": 3}, "kvs": [pair], "count": 1}}]
     resp = {"header": {"revision": 3}, "succeeded": True, "responses": ranges}
-    assert as_json(response_of(msgspec.convert({"op": "Txn", "req": {}, "resp": resp}, Exchange))) == resp
+    assert serialize_message(convert_response(msgspec.convert({"op": "Txn", "req": {}, "resp": resp}, Exchange))) == resp

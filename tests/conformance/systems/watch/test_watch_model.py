@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.store.model.log import Proposed, Script
 from kubeproof.conformance.systems.store.model.member import CRASH, NOW_MS, Entry, Member, MemberComponent
 from kubeproof.conformance.systems.watch import model as watch
 from kubeproof.conformance.systems.watch.model import WatchSystem, labels, menu, properties
-from kubeproof.conformance.systems.watch.model.client import Client, Watched, after_response
+from kubeproof.conformance.systems.watch.model.client import Client, Watched, apply_response
 from kubeproof.conformance.systems.watch.model.member import BREAK, RETRY, SEND, SYNC, WatchedMember
 from kubeproof.conformance.systems.watch.model.messages import Ended, FetchSnapshot, Open, RequestProgress, Sent, Snapshot
 from kubeproof.impl.store import Options, Server, WatchOptions
@@ -96,11 +96,11 @@ def test_messages_of_different_kinds_differ() -> None:
 
 def test_a_script_goes_on_where_it_is() -> None:
     script = Script(menu.MIXED)
-    log = script.first(3)
+    log = script.list_first(3)
     assert log == menu.MIXED[:3]
-    assert list(script.proposals(log)) == [menu.MIXED[3]]
-    assert list(script.proposals((*log, CompactionRequest(2)))) == [menu.MIXED[3]]
-    assert script.first(5)[4] == menu.MIXED[0]
+    assert list(script.list_proposals(log)) == [menu.MIXED[3]]
+    assert list(script.list_proposals((*log, CompactionRequest(2)))) == [menu.MIXED[3]]
+    assert script.list_first(5)[4] == menu.MIXED[0]
 
 
 # ---- what is wanted
@@ -109,7 +109,7 @@ def test_a_script_goes_on_where_it_is() -> None:
 @pytest.mark.parametrize("filters", [False, True])
 @pytest.mark.parametrize("start", range(1, 8))
 def test_what_a_watch_wants_is_what_a_server_tells(start: int, *, filters: bool) -> None:
-    log = Script(menu.MIXED).first(6)
+    log = Script(menu.MIXED).list_first(6)
     server = Server.alone()
     server.watches.open_stream(0)
     requests = menu.watches(2, start, filters=filters, progress_notify=False)
@@ -120,21 +120,21 @@ def test_what_a_watch_wants_is_what_a_server_tells(start: int, *, filters: bool)
     told = server.watches.settle()[0]
     for request in requests:
         events = tuple(event for response in told for event in response.events if response.watch_id == request.watch_id)
-        assert events == properties.wanted(request, log)
-        assert len({event.kv.mod_revision for event in events}) == properties.revisions_wanted(request, log)
+        assert events == properties.list_expected_events(request, log)
+        assert len({event.kv.mod_revision for event in events}) == properties.count_expected_revisions(request, log)
         assert events or (filters and start == 7)
 
 
 # ---- every property can be broken
 
 LOG: tuple[Request, ...] = (menu.BOTH, PUT, CompactionRequest(2), PUT)
-A2, B2, A3, A4 = properties.wanted(OTHER, LOG)
+A2, B2, A3, A4 = properties.list_expected_events(OTHER, LOG)
 LATER = WatchCreateRequest(*OTHER[:2], start_revision=3, watch_id=2)
 
 
 def broken(watched: Watched, request: WatchCreateRequest = OTHER) -> list[str]:
     """What a client breaks that has this of a watch."""
-    promised = properties.always((request,))
+    promised = properties.list_invariants((request,))
     return [each.id for each in promised if not each.holds(Client((watched,)), Proposed(LOG))]
 
 
@@ -175,13 +175,13 @@ def test_a_client_that_has_something_else_breaks_a_property(
 
 def test_a_watch_may_be_canceled_when_what_comes_next_is_compacted() -> None:
     log = (*LOG, CompactionRequest(4))
-    promised = properties.always((OTHER,))
+    promised = properties.list_invariants((OTHER,))
     assert all(each.holds(Client((Watched((A2, B2), compacted=4),)), Proposed(log)) for each in promised)
 
 
 def test_properties_are_asked_of_clients_and_the_log_alone() -> None:
     state = MEMBER.store.initial()
-    assert all(each.holds(state, Proposed(LOG)) for each in properties.always((OTHER,)))
+    assert all(each.holds(state, Proposed(LOG)) for each in properties.list_invariants((OTHER,)))
 
 
 # ---- where a watch resumes
@@ -189,12 +189,12 @@ def test_properties_are_asked_of_clients_and_the_log_alone() -> None:
 
 def test_a_client_resumes_behind_what_it_has_got_or_was_told_of() -> None:
     watched = Watched()
-    assert watched.next_revision(4) == 4
-    watched = after_response(watched, WatchResponse(ResponseHeader(2)))
-    assert (watched.progress, watched.next_revision(1), watched.next_revision(4)) == (2, 3, 4)
-    watched = after_response(watched, WatchResponse(ResponseHeader(9), 2, events=(A3,)))
-    assert (watched.progress, watched.next_revision(1)) == (0, 4)
-    assert after_response(watched, WatchResponse(ResponseHeader(0), 2, canceled=True, compact_revision=5)).compacted == 5
+    assert watched.compute_next_revision(4) == 4
+    watched = apply_response(watched, WatchResponse(ResponseHeader(2)))
+    assert (watched.progress, watched.compute_next_revision(1), watched.compute_next_revision(4)) == (2, 3, 4)
+    watched = apply_response(watched, WatchResponse(ResponseHeader(9), 2, events=(A3,)))
+    assert (watched.progress, watched.compute_next_revision(1)) == (0, 4)
+    assert apply_response(watched, WatchResponse(ResponseHeader(0), 2, canceled=True, compact_revision=5)).compacted == 5
 
 
 def test_a_stream_is_opened_with_what_is_not_canceled() -> None:
@@ -232,7 +232,7 @@ def with_members(kind: type[WatchedMember], model: Model) -> Model:
 def unrecoverable(model: Model) -> list[str]:
     exploration = Exploration(model, Limits(), numbered=True)
     exploration.search()
-    return [each.id for each in model.recoverable if liveness.unrecoverable(exploration, each) is not None]
+    return [each.id for each in model.recoverable if liveness.find_unrecoverable_path(exploration, each) is not None]
 
 
 def test_who_forgets_victims_lets_clients_wait_for_ever() -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.refinement.inductive import Disproved, hold_in_every_state
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.refinement.maps import Reading
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.store.model.member import Entry, Member
@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.watch.model import WatchSystem, menu
 from kubeproof.conformance.systems.watch.model.client import Client, Watched
 from kubeproof.conformance.systems.watch.model.member import SEND, SYNC
 from kubeproof.conformance.systems.watch.model.messages import Open, RequestProgress, Sent
-from kubeproof.conformance.systems.watch.refinement.watch import WATCH, Map, world
+from kubeproof.conformance.systems.watch.refinement.watch import WATCH, Map, build_world
 from kubeproof.impl.store.requests import CompactionRequest, Request, ResponseHeader, WatchResponse
 from kubeproof.impl.store.watch_group import Batch, Group
 from kubeproof.impl.store.watch_state import Queued
@@ -100,7 +100,9 @@ def verdict(component: int, before: Member | Client, cause: Event | object, step
     """Why a step is refused; nothing if it is not."""
     happens = cause if isinstance(cause, Event) else Message(component, cause, synchronous=True)
     try:
-        Judge(spec.watch, world(MODEL), frozenset(ignoring)).judge(Map(SYSTEM).abstract((component, before, happens, step)))
+        StepChecker(spec.watch, build_world(MODEL), frozenset(ignoring)).check(
+            Map(SYSTEM).abstract((component, before, happens, step))
+        )
     except NotAllowed as why:
         return why.reason
     return ""

@@ -11,13 +11,13 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.store.model import labels as store_labels
 from kubeproof.conformance.systems.watch import model as watch
 from kubeproof.conformance.systems.watch.model import labels
 from kubeproof.impl.store import KNOWN_BUGS
 
-WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("watch-")]
+WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("watch-")]
 
 
 def test_every_bug_of_watches_has_a_scenario() -> None:

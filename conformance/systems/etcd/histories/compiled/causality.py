@@ -9,20 +9,20 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.conformance.systems.etcd.histories.compiled.order import IGNORED, Order, kind_of
+from kubeproof.conformance.systems.etcd.histories.compiled.order import IGNORED, Order, classify_operation
 from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     ANSWER,
     EVENT,
     OPERATION,
     RESPONSE,
     WATCH,
-    Words,
+    KnownStrings,
     compiled,
 )
 
 
 @compiled
-def is_causal(slots: Any, known: Words, stale: int, watch: int, order: Order) -> bool:
+def is_causal(slots: Any, known: KnownStrings, stale: int, watch: int, order: Order) -> bool:
     """Return whether each revision arrives after all calls that precede it. Turns `order.calls` into running maxima."""
     calls = order.calls
     last = len(order.writers) - 1
@@ -30,7 +30,9 @@ def is_causal(slots: Any, known: Words, stale: int, watch: int, order: Order) ->
         calls[position] = max(calls[position], calls[position - 1])
     while stale:
         revision = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
-        if kind_of(slots, known, stale) != IGNORED and (revision > last or slots[stale + OPERATION.end] < calls[2 * revision]):
+        if classify_operation(slots, known, stale) != IGNORED and (
+            revision > last or slots[stale + OPERATION.end] < calls[2 * revision]
+        ):
             return False
         stale = slots[stale]
     while watch:

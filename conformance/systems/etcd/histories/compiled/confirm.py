@@ -18,7 +18,13 @@ import numpy as np
 from kubeproof.conformance.histories import UNKNOWN
 from kubeproof.conformance.histories.frontier import search
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.etcd.histories.compactions import READ, Compactions, Revisions, Use, as_history
+from kubeproof.conformance.systems.etcd.histories.compactions import (
+    READ,
+    Compactions,
+    RevisionBounds,
+    RevisionUse,
+    build_compaction_history,
+)
 from kubeproof.conformance.systems.etcd.histories.compiled.causality import is_causal
 from kubeproof.conformance.systems.etcd.histories.compiled.order import (
     ANSWERED,
@@ -30,12 +36,12 @@ from kubeproof.conformance.systems.etcd.histories.compiled.order import (
     link_events,
     survey,
 )
-from kubeproof.conformance.systems.etcd.histories.compiled.records import ANSWER, COMPACT, OPERATION, REQUEST, Words
+from kubeproof.conformance.systems.etcd.histories.compiled.records import ANSWER, COMPACT, OPERATION, REQUEST, KnownStrings
 from kubeproof.conformance.systems.etcd.histories.compiled.records import RANGE as WANTED
 from kubeproof.conformance.systems.etcd.histories.compiled.replay import Doubts, follow, replay
 from kubeproof.conformance.systems.etcd.histories.compiled.selection import list_operations
 from kubeproof.conformance.systems.etcd.histories.compiled.store import Store
-from kubeproof.conformance.systems.etcd.histories.compiled.watches import doubtful
+from kubeproof.conformance.systems.etcd.histories.compiled.watches import find_suspicious_revisions
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, NEVER, PUT, RANGE, Operation
 from kubeproof.conformance.systems.etcd.histories.order import WRITES
 from kubeproof.conformance.systems.etcd.histories.records.decoding import Records, Unusual
@@ -55,7 +61,7 @@ class Examined(NamedTuple):
 
     counts: Counts
     records: Records
-    known: Words
+    known: KnownStrings
     operations: int
     stale_reads: int
     watches: int
@@ -80,7 +86,7 @@ def examine(
     `length` is the approximate size of the text. `one_change` says that every request has changed at most one key.
     """
     records = Records(Operation, Watch, length=length)
-    known = Words(*map(records.number, (PUT, DELETE, RANGE, "defragment", ALL)))
+    known = KnownStrings(*map(records.intern, (PUT, DELETE, RANGE, "defragment", ALL)))
     try:
         first = records.read(Operation, operations)
         stale = records.read(Operation, stale_reads)
@@ -96,14 +102,14 @@ def examine(
     # Tables are indexed by revision, so the last one must be in proportion to the size of the history.
     if counts.unusual or counts.last > counts.operations + counts.events + 1:
         return None
-    order = _order(counts, len(words))
+    order = _allocate_order(counts, len(words))
     leases, granted = np.zeros((2, counts.leases), np.int64)
     first_duplicate = arrange(slots, known, first, stale, order, leases, granted)
     if not first_duplicate or (counts.compactions and not _are_compactions_right(records, known, first, counts, limits)):
         return None
     counts = counts._replace(repeated=link_events(slots, watch, order, np.zeros(counts.last + 1, np.int64)))
-    keys = records.texts.in_order(np.flatnonzero(is_key)) if counts.ranges else ()
-    store = _store(counts, len(words), leases, granted, keys)
+    keys = records.texts.sort_numbers(np.flatnonzero(is_key)) if counts.ranges else ()
+    store = _allocate_store(counts, len(words), leases, granted, keys)
     doubts = Doubts(
         revisions=np.zeros(1, np.int64),
         unrequested=np.zeros(1, np.int64),
@@ -124,50 +130,52 @@ def examine(
         return None
     observed = store
     if not is_linearizable:
-        observed = _store(counts, len(words), leases, granted, keys)
+        observed = _allocate_store(counts, len(words), leases, granted, keys)
         follow(slots, words, known, observed, order)
-    low, high = doubtful(slots, words, known, observed, watch, np.zeros(len(observed.changes), np.int32), one_change)
+    low, high = find_suspicious_revisions(
+        slots, words, known, observed, watch, np.zeros(len(observed.changes), np.int32), one_change
+    )
     return Examined(
         counts, records, known, first, stale, watch, order, store, observed, doubts, is_linearizable, wrong, low, high
     )
 
 
-def listed(records: Records, known: Words, first: int, kind: int, most: int) -> Any:
+def tabulate_operations(records: Records, known: KnownStrings, first: int, kind: int, most: int) -> Any:
     """Return the operations of a kind as an array with five rows: record, revision, rank, call and end."""
     found = np.zeros((5, most), np.int64)
     return found[:, : list_operations(records.slots, known, first, kind, found)]
 
 
-def _are_compactions_right(records: Records, known: Words, first: int, counts: Counts, limits: Limits) -> bool:
+def _are_compactions_right(records: Records, known: KnownStrings, first: int, counts: Counts, limits: Limits) -> bool:
     """Run the check of ../compactions.py, with the bounds for revisions computed by numpy."""
     found = np.zeros(counts.compactions + counts.past_reads, np.int64)
     find_uses(records.slots, known, first, found)
-    uses = sorted((_use(records, int(record)) for record in found), key=lambda use: use.call)
+    uses = sorted((_make_use(records, int(record)) for record in found), key=lambda use: use.call)
     if any(use.answer == "" and use.revision > counts.last_answered for use in uses):
         return False  # No other response has this revision.
     last = max(use.revision for use in uses if use.answer != READ)
-    _, after, ranks, calls, ends = listed(records, known, first, ANSWERED, counts.operations)
+    _, after, ranks, calls, ends = tabulate_operations(records, known, first, ANSWERED, counts.operations)
     by_call = np.argsort(calls)
     by_end = np.argsort(ends)
     before = np.where(ranks == WRITES, after - 1, after)
     highest: Any = np.minimum.accumulate(before[by_call][::-1])[::-1]
-    revisions = Revisions._make((calls[by_call], highest, ends[by_end], np.maximum.accumulate(after[by_end])))
-    history = as_history([use for use in uses if use.answer != READ or use.revision < last], revisions)
+    revisions = RevisionBounds._make((calls[by_call], highest, ends[by_end], np.maximum.accumulate(after[by_end])))
+    history = build_compaction_history([use for use in uses if use.answer != READ or use.revision < last], revisions)
     return search(Compactions(), history, limits).stuck is None
 
 
-def _use(records: Records, operation: int) -> Use:
+def _make_use(records: Records, operation: int) -> RevisionUse:
     slots = records.slots
     request, call, response, end = (int(slots[operation + field]) for field in OPERATION[:4])
     if wanted := slots[request + REQUEST.range]:
-        return Use(int(slots[wanted + WANTED.revision]), call, end, READ)
+        return RevisionUse(int(slots[wanted + WANTED.revision]), call, end, READ)
     revision = int(slots[slots[request + REQUEST.compact] + COMPACT.revision])
     if slots[response + ANSWER.error]:
-        return Use(revision, call, NEVER, UNKNOWN)
-    return Use(revision, call, end, records.texts.bytes_of(slots[response + ANSWER.client_error]).decode())
+        return RevisionUse(revision, call, NEVER, UNKNOWN)
+    return RevisionUse(revision, call, end, records.texts.get_bytes(slots[response + ANSWER.client_error]).decode())
 
 
-def _order(counts: Counts, texts: int) -> Order:
+def _allocate_order(counts: Counts, texts: int) -> Order:
     """Return an empty order with capacity for all operations."""
     revisions = counts.last + 1
     return Order(
@@ -183,7 +191,7 @@ def _order(counts: Counts, texts: int) -> Order:
     )
 
 
-def _store(counts: Counts, texts: int, leases: Any, granted: Any, keys: Sequence[int]) -> Store:
+def _allocate_store(counts: Counts, texts: int, leases: Any, granted: Any, keys: Sequence[int]) -> Store:
     """Return an empty store with capacity for all changes. `keys` are sorted, and needed only if ranges are read."""
     ids, indices = np.unique(leases, return_inverse=True)
     exists = np.zeros(len(ids), np.int64)

@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     TXN,
     WATCH,
     WATCH_REQUEST,
-    Words,
+    KnownStrings,
     compiled,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import has_written
@@ -101,7 +101,7 @@ class Order(NamedTuple):
 
 
 @compiled
-def kind_of(slots: Any, known: Words, operation: int) -> int:
+def classify_operation(slots: Any, known: KnownStrings, operation: int) -> int:
     """Return the kind of an operation."""
     request = slots[operation + OPERATION.request]
     response = slots[operation + OPERATION.answer]
@@ -122,10 +122,10 @@ def kind_of(slots: Any, known: Words, operation: int) -> int:
 
 
 @compiled
-def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, counts: Any, is_key: Any) -> None:
+def survey(slots: Any, known: KnownStrings, operation: int, stale: int, watch: int, counts: Any, is_key: Any) -> None:
     """Fill in the `Counts` of a history, and mark the strings that are keys."""
     while operation:
-        kind = kind_of(slots, known, operation)
+        kind = classify_operation(slots, known, operation)
         if kind != IGNORED:
             request = slots[operation + OPERATION.request]
             answer = slots[operation + OPERATION.answer]
@@ -152,7 +152,7 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
             _count_range(slots, slots[request + REQUEST.range], counts, is_key)
         operation = slots[operation]
     while stale:
-        kind = kind_of(slots, known, stale)
+        kind = classify_operation(slots, known, stale)
         if kind != IGNORED:
             counts[C.stale_reads] += 1
             if kind != ANSWERED or slots[stale + OPERATION.end] < slots[stale + OPERATION.call]:
@@ -221,7 +221,7 @@ def _count_range(slots: Any, wanted: int, counts: Any, is_key: Any) -> None:
 
 
 @compiled
-def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, leases: Any, granted: Any) -> int:
+def arrange(slots: Any, known: KnownStrings, operation: int, stale: int, order: Order, leases: Any, granted: Any) -> int:
     """Put the operations in order.
 
     Returns the first revision that two requests have made, or the one behind the last if there is none; 0 if a read is unusual.
@@ -233,7 +233,7 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
     unanswered = 0
     first_duplicate = last + 1
     while operation:
-        kind = kind_of(slots, known, operation)
+        kind = classify_operation(slots, known, operation)
         request = slots[operation + OPERATION.request]
         response = slots[operation + OPERATION.answer]
         lease = slots[request + REQUEST.lease_grant] or slots[request + REQUEST.lease_revoke]
@@ -261,7 +261,7 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
             order.ends[position] = min(order.ends[position], slots[operation + OPERATION.end])
         operation = slots[operation]
     while stale:
-        if kind_of(slots, known, stale) != IGNORED:
+        if classify_operation(slots, known, stale) != IGNORED:
             returned = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
             revision = _read_revision(slots, slots[stale + OPERATION.request], returned)
             if not 0 < revision <= min(returned, last):
@@ -300,13 +300,13 @@ def _read_revision(slots: Any, request: int, returned: int) -> int:
 
 
 @compiled
-def _fill(slots: Any, known: Words, operation: int, order: Order, is_stale: bool) -> None:
+def _fill(slots: Any, known: KnownStrings, operation: int, order: Order, is_stale: bool) -> None:
     """Write all operations except the writers to `order.others`. Each advances the offset of its revision in `order.first`."""
     while operation:
         request = slots[operation + OPERATION.request]
         response = slots[operation + OPERATION.answer]
         revision = slots[response + ANSWER.revision]
-        if kind_of(slots, known, operation) == ANSWERED and (is_stale or order.writers[revision] != operation):
+        if classify_operation(slots, known, operation) == ANSWERED and (is_stale or order.writers[revision] != operation):
             read_at = _read_revision(slots, request, revision)
             order.others[order.first[read_at]] = operation
             order.first[read_at] += 1
@@ -314,7 +314,7 @@ def _fill(slots: Any, known: Words, operation: int, order: Order, is_stale: bool
 
 
 @compiled
-def _link(slots: Any, known: Words, operation: int, txn: int, order: Order, count: int) -> int:
+def _link(slots: Any, known: KnownStrings, operation: int, txn: int, order: Order, count: int) -> int:
     """Link a transaction to the keys that it may change."""
     for field in (TXN.operations_on_success, TXN.operations_on_failure):
         step = slots[txn + field]
@@ -361,12 +361,12 @@ def link_events(slots: Any, watch: int, order: Order, last: Any) -> int:
 
 
 @compiled
-def find_uses(slots: Any, known: Words, operation: int, found: Any) -> None:
+def find_uses(slots: Any, known: KnownStrings, operation: int, found: Any) -> None:
     """Find the compactions and the reads of past revisions."""
     count = 0
     while operation:
         request = slots[operation + OPERATION.request]
-        kind = kind_of(slots, known, operation)
+        kind = classify_operation(slots, known, operation)
         if kind != IGNORED and (kind == COMPACTION or slots[slots[request + REQUEST.range] + RANGE.revision]):
             found[count] = operation
             count += 1

@@ -1,7 +1,8 @@
 """The field offsets with which compiled code reads a parsed history of etcd.
 
 numba cannot use the Python objects of ../operations.py and ../watching.py. So ../records stores each as a *record*: consecutive
-integers in one large array, `slots`. A reference to a record is its index, and 0 means None. Strings are interned as numbers.
+integers in one large array, `assign_slots`. A reference to a record is its index, and 0 means None. Strings are interned as
+numbers.
 
     operation.request.txn    is    slots[slots[operation + OPERATION.request] + REQUEST.txn]
 
@@ -15,7 +16,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.compiling import Compiler
 from kubeproof.conformance.systems.etcd.histories import operations, records, watching
-from kubeproof.conformance.systems.etcd.histories.records.fields import slots
+from kubeproof.conformance.systems.etcd.histories.records.fields import assign_slots
 
 _HERE = Path(__file__).parent
 
@@ -29,31 +30,31 @@ compiler = Compiler(
 )
 compiled: Any = compiler(_nrt=False)
 
-OPERATION = slots(operations.Operation)
-REQUEST = slots(operations.Request)
-TXN = slots(operations.Txn)
-CONDITION = slots(operations.Condition)
-STEP = slots(operations.Step)
-RANGE = slots(operations.Range)
-PUT = slots(operations.Put)
-DELETE = slots(operations.Delete)
-LEASE = slots(operations.Lease)
-COMPACT = slots(operations.Compact)
+OPERATION = assign_slots(operations.Operation)
+REQUEST = assign_slots(operations.Request)
+TXN = assign_slots(operations.Txn)
+CONDITION = assign_slots(operations.Condition)
+STEP = assign_slots(operations.Step)
+RANGE = assign_slots(operations.Range)
+PUT = assign_slots(operations.Put)
+DELETE = assign_slots(operations.Delete)
+LEASE = assign_slots(operations.Lease)
+COMPACT = assign_slots(operations.Compact)
 
-ANSWER = slots(operations.Answer)
-TXN_ANSWER = slots(operations.TxnAnswer)
-RESULT = slots(operations.Result)
-PAIR = slots(operations.Pair)
-VALUE = slots(operations.Value)
+ANSWER = assign_slots(operations.Answer)
+TXN_ANSWER = assign_slots(operations.TxnAnswer)
+RESULT = assign_slots(operations.Result)
+PAIR = assign_slots(operations.Pair)
+VALUE = assign_slots(operations.Value)
 
-WATCH = slots(watching.Watch)
-WATCH_REQUEST = slots(watching.WatchRequest)
-RESPONSE = slots(watching.Response)
-EVENT = slots(watching.Event)
-PREVIOUS = slots(watching.Previous)
+WATCH = assign_slots(watching.Watch)
+WATCH_REQUEST = assign_slots(watching.WatchRequest)
+RESPONSE = assign_slots(watching.Response)
+EVENT = assign_slots(watching.Event)
+PREVIOUS = assign_slots(watching.Previous)
 
 
-class Words(NamedTuple):
+class KnownStrings(NamedTuple):
     """The numbers of the interned strings that compiled code compares with, such as the types of operations."""
 
     put: int

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     OPERATION,
     RANGE,
     REQUEST,
-    Words,
+    KnownStrings,
     compiled,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.store import (
@@ -29,9 +29,9 @@ from kubeproof.conformance.systems.etcd.histories.compiled.store import (
     VERSION,
     Store,
     change,
-    end_lease,
-    is_right,
-    lease_of,
+    delete_leased_keys,
+    find_lease,
+    is_read_correct,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import can_have_made, run
 
@@ -59,7 +59,15 @@ class Doubts(NamedTuple):
 
 @compiled
 def replay(
-    slots: Any, words: Any, known: Words, store: Store, order: Order, first: int, last: int, last_answered: int, doubts: Doubts
+    slots: Any,
+    words: Any,
+    known: KnownStrings,
+    store: Store,
+    order: Order,
+    first: int,
+    last: int,
+    last_answered: int,
+    doubts: Doubts,
 ) -> int:
     """Replay the revisions from `first` to before `last`. Returns the first operation whose response is wrong, or 0."""
     for revision in range(first, last):
@@ -71,17 +79,17 @@ def replay(
             if revision == 1 or not run(slots, words, known, store, txn, slots[response + ANSWER.txn], revision):
                 return writer  # the first revision is that of the empty store
         elif revision > last_answered:
-            if not _fill(slots, words, known, store, order, revision):
+            if not _fill_gap(slots, words, known, store, order, revision):
                 doubts.unrequested[0] += 1
-        elif revision > 1 and not _fill(slots, words, known, store, order, revision):
+        elif revision > 1 and not _fill_gap(slots, words, known, store, order, revision):
             doubts.revisions[0] += 1
-            _take_events(slots, known, store, order, revision)
+            _apply_events(slots, known, store, order, revision)
             for change in range(store.first[revision], store.used[0]):
                 doubts.keys[store.changes[change, KEY]] = True
         for at in range(order.first[revision], order.first[revision + 1]):
             operation = order.others[at]
             wanted = slots[slots[operation + OPERATION.request] + REQUEST.range]
-            if not _has_changed_nothing(slots, words, known, store, operation, revision):
+            if not _replay_non_writer(slots, words, known, store, operation, revision):
                 # A wrong read of a past revision, or a serializable one, does not violate linearizability.
                 if not slots[wanted + RANGE.revision] and not 0 < doubts.stale <= operation:
                     return operation
@@ -92,7 +100,7 @@ def replay(
 
 
 @compiled
-def _has_changed_nothing(slots: Any, words: Any, known: Words, store: Store, operation: int, revision: int) -> bool:
+def _replay_non_writer(slots: Any, words: Any, known: KnownStrings, store: Store, operation: int, revision: int) -> bool:
     """Return whether an operation agrees with the state of this revision, and changes no key.
 
     If it is the revocation that has created the revision, the keys of its lease are deleted already.
@@ -100,23 +108,23 @@ def _has_changed_nothing(slots: Any, words: Any, known: Words, store: Store, ope
     request = slots[operation + OPERATION.request]
     response = slots[operation + OPERATION.answer]
     if slots[request + REQUEST.range]:
-        return is_right(slots, words, store, slots[request + REQUEST.range], slots[response + ANSWER.range], known.end)
+        return is_read_correct(slots, words, store, slots[request + REQUEST.range], slots[response + ANSWER.range], known.end)
     changes = store.used[0]
     if slots[request + REQUEST.txn]:
         if not run(slots, words, known, store, slots[request + REQUEST.txn], slots[response + ANSWER.txn], revision):
             return False
     elif slots[request + REQUEST.lease_grant]:
-        lease = lease_of(store, slots[slots[request + REQUEST.lease_grant] + LEASE.lease_id])
+        lease = find_lease(store, slots[slots[request + REQUEST.lease_grant] + LEASE.lease_id])
         store.granted[lease] = NO_LEASE if store.granted[lease] == ENDED else GRANTED
     else:
-        lease = lease_of(store, slots[slots[request + REQUEST.lease_revoke] + LEASE.lease_id])
-        end_lease(store, lease, revision)
+        lease = find_lease(store, slots[slots[request + REQUEST.lease_revoke] + LEASE.lease_id])
+        delete_leased_keys(store, lease, revision)
         store.granted[lease] = NO_LEASE if store.granted[lease] == GRANTED else ENDED
     return store.used[0] == changes
 
 
 @compiled
-def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> None:
+def follow(slots: Any, words: Any, known: KnownStrings, store: Store, order: Order) -> None:
     """Build a store from what watches deliver, or else from what responses claim, whether that is possible or not."""
     store.granted[:] = GRANTED
     for revision in range(1, len(order.writers)):
@@ -127,7 +135,7 @@ def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> 
         if writer and (event == 0 or can_have_made(slots, words, known, store, txn, order.events, event)):
             run(slots, words, known, store, txn, 0, revision)
         else:
-            _take_events(slots, known, store, order, revision)
+            _apply_events(slots, known, store, order, revision)
     store.first[len(order.writers)] = store.used[0]
 
 
@@ -135,7 +143,7 @@ def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> 
 
 
 @compiled
-def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revision: int) -> bool:
+def _fill_gap(slots: Any, words: Any, known: KnownStrings, store: Store, order: Order, revision: int) -> bool:
     """Apply a revocation, or a transaction without a response, that explains a revision. Returns whether there is one."""
     latest_call = order.ends[2 * revision + 1]
     event = order.shown[revision]
@@ -143,8 +151,8 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
         operation = order.others[at]
         revoke = slots[slots[operation + OPERATION.request] + REQUEST.lease_revoke]
         if revoke and slots[operation + OPERATION.call] <= latest_call:
-            lease = lease_of(store, slots[revoke + LEASE.lease_id])
-            if _are_leased(slots, known, store, order, event, lease) and end_lease(store, lease, revision):
+            lease = find_lease(store, slots[revoke + LEASE.lease_id])
+            if _are_leased(slots, known, store, order, event, lease) and delete_leased_keys(store, lease, revision):
                 order.calls[2 * revision] = slots[operation + OPERATION.call]
                 return True
     if event == 0:
@@ -173,7 +181,7 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
 
 
 @compiled
-def _are_leased(slots: Any, known: Words, store: Store, order: Order, number: int, lease: int) -> bool:
+def _are_leased(slots: Any, known: KnownStrings, store: Store, order: Order, number: int, lease: int) -> bool:
     """Return whether all events of a list delete keys that have this lease."""
     while number:
         event = order.events[number, 0]
@@ -185,7 +193,7 @@ def _are_leased(slots: Any, known: Words, store: Store, order: Order, number: in
 
 
 @compiled
-def _take_events(slots: Any, known: Words, store: Store, order: Order, revision: int) -> None:
+def _apply_events(slots: Any, known: KnownStrings, store: Store, order: Order, revision: int) -> None:
     """Apply the watch events of a revision to the store, whichever request has caused them."""
     number = order.shown[revision]
     while number:

@@ -2,14 +2,14 @@
 
 Such a history is too large to turn into Python objects. To explain a violation, ../excerpt needs only a table of all revisions
 and times (`list_operations`), the few operations that touch the affected keys (`select`), and their positions in the files
-(`number_after`). records.py explains `slots`.
+(`find_index_in_file`). records.py explains `slots`.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.conformance.systems.etcd.histories.compiled.order import ANSWERED, UNANSWERED, kind_of
+from kubeproof.conformance.systems.etcd.histories.compiled.order import ANSWERED, UNANSWERED, classify_operation
 from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     ANSWER,
     CONDITION,
@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     REQUEST,
     STEP,
     TXN,
-    Words,
+    KnownStrings,
     compiled,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import has_written
@@ -28,11 +28,11 @@ from kubeproof.conformance.systems.etcd.histories.order import MAY_WRITE, READS,
 
 
 @compiled
-def list_operations(slots: Any, known: Words, operation: int, kind: int, found: Any) -> int:
+def list_operations(slots: Any, known: KnownStrings, operation: int, kind: int, found: Any) -> int:
     """Write one column of `found` for each operation of a kind: record, revision, rank, call and end. Returns their number."""
     count = 0
     while operation:
-        if kind_of(slots, known, operation) == kind:
+        if classify_operation(slots, known, operation) == kind:
             request = slots[operation + OPERATION.request]
             response = slots[operation + OPERATION.answer]
             txn = slots[request + REQUEST.txn]
@@ -50,7 +50,7 @@ def list_operations(slots: Any, known: Words, operation: int, kind: int, found: 
 
 
 @compiled
-def number_after(slots: Any, record: int, target: int, file_start: int) -> int:
+def find_index_in_file(slots: Any, record: int, target: int, file_start: int) -> int:
     """Return how many records of its file precede `target`, in the list that starts with `record`."""
     count = 0
     while record != target:
@@ -61,7 +61,9 @@ def number_after(slots: Any, record: int, target: int, file_start: int) -> int:
 
 
 @compiled
-def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lowest: int, highest: int, found: Any) -> int:
+def select(
+    slots: Any, known: KnownStrings, operation: int, chosen: Any, ranks: Any, lowest: int, highest: int, found: Any
+) -> int:
     """Find the operations that may read or change a chosen key, and all revocations of leases. Returns their number.
 
     `chosen` marks the keys. If ranges are read, `ranks` has the sort order of all keys, and the ranks of the chosen ones are
@@ -69,12 +71,14 @@ def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lo
     """
     count = 0
     while operation:
-        kind = kind_of(slots, known, operation)
+        kind = classify_operation(slots, known, operation)
         if kind in (ANSWERED, UNANSWERED):
             request = slots[operation + OPERATION.request]
             wanted = slots[request + REQUEST.range]
             txn = slots[request + REQUEST.txn]
-            is_about = slots[request + REQUEST.lease_revoke] != 0 or _reads(slots, known, wanted, chosen, ranks, lowest, highest)
+            is_about = slots[request + REQUEST.lease_revoke] != 0 or _may_read_chosen_key(
+                slots, known, wanted, chosen, ranks, lowest, highest
+            )
             condition = slots[txn + TXN.conditions]
             while condition and not is_about:
                 is_about = chosen[slots[condition + CONDITION.key]]
@@ -85,7 +89,9 @@ def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lo
                     put = slots[slots[step + STEP.put] + PUT.key]
                     delete = slots[slots[step + STEP.delete] + DELETE.key]
                     is_about = chosen[put] or chosen[delete]
-                    is_about = is_about or _reads(slots, known, slots[step + STEP.range], chosen, ranks, lowest, highest)
+                    is_about = is_about or _may_read_chosen_key(
+                        slots, known, slots[step + STEP.range], chosen, ranks, lowest, highest
+                    )
                     step = slots[step]
             if is_about:
                 found[count] = operation
@@ -95,7 +101,9 @@ def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lo
 
 
 @compiled
-def _reads(slots: Any, known: Words, wanted: int, chosen: Any, ranks: Any, lowest: int, highest: int) -> bool:
+def _may_read_chosen_key(
+    slots: Any, known: KnownStrings, wanted: int, chosen: Any, ranks: Any, lowest: int, highest: int
+) -> bool:
     start = slots[wanted + RANGE.start]
     end = slots[wanted + RANGE.end]
     if slots[wanted + RANGE.revision]:

@@ -1,8 +1,8 @@
 """A sequential model of etcd's key-value store made of arrays, on which compiled code replays long histories.
 
 It is the fast counterpart of ../store.py. Every put and delete is appended to one table of *changes*, so watch events can be
-compared with it afterwards (watches.py). `is_right` checks the result of a read against the current state. records.py explains
-`slots`, and `words` holds the interned strings.
+compared with it afterwards (watches.py). `is_read_correct` checks the result of a read against the current state. records.py
+explains `slots`, and `words` holds the interned strings.
 """
 
 from __future__ import annotations
@@ -70,14 +70,14 @@ def change(store: Store, key: int, revision: int, value: int, lease: int, exists
 
 
 @compiled
-def lease_of(store: Store, lease: int) -> int:
+def find_lease(store: Store, lease: int) -> int:
     """Return the index of an id in `store.leases`, or -1."""
     index: Any = np.searchsorted(store.leases, lease)
     return index if index < len(store.leases) and store.leases[index] == lease else -1
 
 
 @compiled
-def end_lease(store: Store, lease: int, revision: int) -> int:
+def delete_leased_keys(store: Store, lease: int, revision: int) -> int:
     """Delete all keys of a lease. Returns how many these are."""
     number = store.leased[lease]
     count = 0
@@ -102,14 +102,14 @@ def is_same(slots: Any, words: Any, value: int, other: int) -> bool:
     other_text = slots[other + VALUE.value]
     other_digest = slots[other + VALUE.hash]
     if digest == 0 and other_digest:
-        return hash_of(words, text) == other_digest
+        return hash_string(words, text) == other_digest
     if other_digest == 0 and digest:
-        return hash_of(words, other_text) == digest
+        return hash_string(words, other_text) == digest
     return text == other_text and digest == other_digest
 
 
 @compiled
-def hash_of(words: Any, text: int) -> int:
+def hash_string(words: Any, text: int) -> int:
     """Return the 32-bit FNV-1a hash of a string, as the robustness tests compute it."""
     digest = 0x811C9DC5
     for index in range(np.int64(words[text])):
@@ -119,7 +119,7 @@ def hash_of(words: Any, text: int) -> int:
 
 
 @compiled
-def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, open_end: int) -> bool:
+def is_read_correct(slots: Any, words: Any, store: Store, wanted: int, result: int, open_end: int) -> bool:
     """Return whether the result of a read is confirmed by the current state. `open_end` is the end of an unbounded range."""
     start = slots[wanted + RANGE.start]
     end = slots[wanted + RANGE.end]
@@ -131,7 +131,7 @@ def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, ope
     if end:
         first = store.ranks[start]
         last = len(store.existing) - 1 if end == open_end else store.ranks[end]
-        existing: Any = max(0, _existing_before(store, last) - _existing_before(store, first))
+        existing: Any = max(0, _count_keys_before(store, last) - _count_keys_before(store, first))
     else:
         existing = np.int64(store.changes[store.latest[start], VERSION] > 0)
     if slots[result + RESULT.count] != existing:
@@ -147,18 +147,20 @@ def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, ope
             rank = store.ranks[key]
         elif key != start:
             return False
-        if not _is_pair(slots, words, store, store.latest[key], pair, slots[wanted + RANGE.keys_only]):
+        if not _matches_change(slots, words, store, store.latest[key], pair, slots[wanted + RANGE.keys_only]):
             return False
         returned += 1
         pair = slots[pair]
     if 0 < limit < existing:
         # A limited read must return the first keys of its range, without skipping any.
-        return returned == limit and (not end or _existing_before(store, rank + 1) - _existing_before(store, first) == returned)
+        return returned == limit and (
+            not end or _count_keys_before(store, rank + 1) - _count_keys_before(store, first) == returned
+        )
     return returned == existing
 
 
 @compiled
-def _existing_before(store: Store, rank: int) -> int:
+def _count_keys_before(store: Store, rank: int) -> int:
     count = 0
     while rank > 0:
         count += store.existing[rank]
@@ -167,7 +169,7 @@ def _existing_before(store: Store, rank: int) -> int:
 
 
 @compiled
-def _is_pair(slots: Any, words: Any, store: Store, number: int, pair: int, keys_only: int) -> bool:
+def _matches_change(slots: Any, words: Any, store: Store, number: int, pair: int, keys_only: int) -> bool:
     changes = store.changes
     value = slots[pair + PAIR.value]
     if changes[number, VERSION] == 0 or changes[number, VERSION] != slots[pair + PAIR.version]:

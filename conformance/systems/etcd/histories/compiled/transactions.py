@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     STEP,
     TXN,
     TXN_ANSWER,
-    Words,
+    KnownStrings,
     compiled,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.store import (
@@ -27,14 +27,14 @@ from kubeproof.conformance.systems.etcd.histories.compiled.store import (
     VERSION,
     Store,
     change,
-    is_right,
+    find_lease,
+    is_read_correct,
     is_same,
-    lease_of,
 )
 
 
 @compiled
-def branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
+def choose_branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
     """Return the first operation of the branch that a transaction takes, and whether its conditions have failed."""
     condition = slots[txn + TXN.conditions]
     while condition:
@@ -51,7 +51,7 @@ def branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
 
 
 @compiled
-def has_written(slots: Any, known: Words, txn: int, response: int) -> bool:
+def has_written(slots: Any, known: KnownStrings, txn: int, response: int) -> bool:
     """Return whether the response says that the transaction has changed something."""
     failed = slots[response + TXN_ANSWER.failure]
     step = slots[txn + (TXN.operations_on_failure if failed else TXN.operations_on_success)]
@@ -65,9 +65,9 @@ def has_written(slots: Any, known: Words, txn: int, response: int) -> bool:
 
 
 @compiled
-def run(slots: Any, words: Any, known: Words, store: Store, txn: int, response: int, revision: int) -> bool:
+def run(slots: Any, words: Any, known: KnownStrings, store: Store, txn: int, response: int, revision: int) -> bool:
     """Run a transaction, whose changes get this revision. Returns whether the response is confirmed; 0 stands for any."""
-    step, failed = branch(slots, store, txn)
+    step, failed = choose_branch(slots, store, txn)
     result = slots[response + TXN_ANSWER.results] if response else 0
     if response and slots[response + TXN_ANSWER.failure] != failed:
         return False
@@ -77,7 +77,7 @@ def run(slots: Any, words: Any, known: Words, store: Store, txn: int, response: 
             return False
         if type_ == known.put:
             put = slots[step + STEP.put]
-            lease = lease_of(store, slots[put + PUT.lease_id]) if slots[put + PUT.lease_id] else -1
+            lease = find_lease(store, slots[put + PUT.lease_id]) if slots[put + PUT.lease_id] else -1
             if not put or (slots[put + PUT.lease_id] and (lease < 0 or store.granted[lease] != 1)):
                 return False
             change(store, slots[put + PUT.key], revision, slots[put + PUT.value], lease, True)
@@ -93,7 +93,7 @@ def run(slots: Any, words: Any, known: Words, store: Store, txn: int, response: 
             wanted = slots[step + STEP.range]
             if not wanted or slots[wanted + RANGE.revision]:
                 return False
-            if response and not is_right(slots, words, store, wanted, result, known.end):
+            if response and not is_read_correct(slots, words, store, wanted, result, known.end):
                 return False
         else:
             return False
@@ -103,14 +103,14 @@ def run(slots: Any, words: Any, known: Words, store: Store, txn: int, response: 
 
 
 @compiled
-def can_have_made(slots: Any, words: Any, known: Words, store: Store, txn: int, events: Any, event: int) -> bool:
+def can_have_made(slots: Any, words: Any, known: KnownStrings, store: Store, txn: int, events: Any, event: int) -> bool:
     """Return whether a transaction, if run now, would cause all events in the linked list that starts at `event`."""
-    first, _ = branch(slots, store, txn)
+    first, _ = choose_branch(slots, store, txn)
     step = first
     while step:
         put = slots[step + STEP.put]
         if slots[step + STEP.type] == known.put and slots[put + PUT.lease_id]:
-            lease = lease_of(store, slots[put + PUT.lease_id])
+            lease = find_lease(store, slots[put + PUT.lease_id])
             if lease < 0 or store.granted[lease] != 1:
                 return False  # it was rejected
         step = slots[step]

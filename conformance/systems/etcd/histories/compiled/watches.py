@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     RESPONSE,
     WATCH,
     WATCH_REQUEST,
-    Words,
+    KnownStrings,
     compiled,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.store import BEFORE, KEY, REVISION, VALUE_AT, VERSION, Store, is_same
@@ -26,8 +26,8 @@ NO_REVISION = np.iinfo(np.int64).max
 
 
 @compiled
-def doubtful(
-    slots: Any, words: Any, known: Words, store: Store, watch: int, delivered_by: Any, one_change: bool
+def find_suspicious_revisions(
+    slots: Any, words: Any, known: KnownStrings, store: Store, watch: int, delivered_by: Any, one_change: bool
 ) -> tuple[int, int]:
     """Return the first and the last revision at which a watch may violate a guarantee. The first is 0 if there are none.
 
@@ -39,16 +39,16 @@ def doubtful(
     high = 0
     while watch:
         watch_number += 1
-        low, high = _doubtful(slots, words, known, store, watch, delivered_by, watch_number, one_change, low, high)
+        low, high = _check_watch(slots, words, known, store, watch, delivered_by, watch_number, one_change, low, high)
         watch = slots[watch]
     return (low if high else 0), high
 
 
 @compiled
-def _doubtful(
+def _check_watch(
     slots: Any,
     words: Any,
-    known: Words,
+    known: KnownStrings,
     store: Store,
     watch: int,
     delivered_by: Any,
@@ -80,15 +80,15 @@ def _doubtful(
             if 0 < slots[response + RESPONSE.revision] < revision:
                 is_right = False
             if revision > unchecked_from:
-                missed = _missed(slots, words, store, request, unchecked_from, revision, delivered_by, watch_number)
+                missed = _find_missed_revision(slots, words, store, request, unchecked_from, revision, delivered_by, watch_number)
                 is_right = is_right and missed == 0
                 lowest = min(lowest, missed or lowest)
                 unchecked_from = revision
-            change = _change_of(store, revision, slots[event + EVENT.key])
+            change = _find_change(store, revision, slots[event + EVENT.key])
             is_new = (
                 change != 0 and delivered_by[change] != watch_number and _selects(slots, words, request, slots[event + EVENT.key])
             )
-            is_right = is_right and is_new and _is_event(slots, words, known, store, event, change)
+            is_right = is_right and is_new and _matches_change(slots, words, known, store, event, change)
             delivered_by[change] = watch_number
             lowest = min(lowest, revision)
             highest = max(highest, revision)
@@ -104,7 +104,7 @@ def _doubtful(
             last = max(last, notified)
         response = slots[response]
         if response == 0 and last >= unchecked_from:
-            missed = _missed(slots, words, store, request, unchecked_from, last + 1, delivered_by, watch_number)
+            missed = _find_missed_revision(slots, words, store, request, unchecked_from, last + 1, delivered_by, watch_number)
             is_right = is_right and missed == 0
             lowest = min(lowest, missed or lowest)
         if not is_right:
@@ -114,7 +114,7 @@ def _doubtful(
 
 
 @compiled
-def _missed(
+def _find_missed_revision(
     slots: Any, words: Any, store: Store, request: int, first: int, last: int, delivered_by: Any, watch_number: int
 ) -> int:
     """Return the first revision from `first` to before `last` with a change that the watch has omitted, or 0."""
@@ -126,7 +126,7 @@ def _missed(
 
 
 @compiled
-def responses_about(slots: Any, watch: int, low: int, high: int) -> tuple[int, int]:
+def find_responses_in_range(slots: Any, watch: int, low: int, high: int) -> tuple[int, int]:
     """Find the responses of a watch for the revisions from `low` to `high`, starting with the last events before them.
 
     Returns the first of these responses, or 0 if there are none, and their number.
@@ -162,7 +162,7 @@ def responses_about(slots: Any, watch: int, low: int, high: int) -> tuple[int, i
 
 
 @compiled
-def _change_of(store: Store, revision: int, key: int) -> int:
+def _find_change(store: Store, revision: int, key: int) -> int:
     """Return the change of a key at a revision, or 0 if there is none."""
     for change in range(store.first[revision], store.first[revision + 1]):
         if store.changes[change, KEY] == key:
@@ -171,7 +171,7 @@ def _change_of(store: Store, revision: int, key: int) -> int:
 
 
 @compiled
-def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, change: int) -> bool:
+def _matches_change(slots: Any, words: Any, known: KnownStrings, store: Store, event: int, change: int) -> bool:
     """Return whether an event describes a change correctly."""
     changes = store.changes
     value = slots[event + EVENT.value]

@@ -15,16 +15,16 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined, listed
+from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined, tabulate_operations
 from kubeproof.conformance.systems.etcd.histories.compiled.order import ANSWERED, UNANSWERED
 from kubeproof.conformance.systems.etcd.histories.compiled.selection import select
-from kubeproof.conformance.systems.etcd.histories.excerpt.objects import Objects
+from kubeproof.conformance.systems.etcd.histories.excerpt.objects import ObjectLoader
 from kubeproof.conformance.systems.etcd.histories.explain import Explanation, Part, explain
 from kubeproof.conformance.systems.etcd.histories.judge import MOST_OF_PREFIX, MOST_VIOLATIONS
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, Operation, Pair, Range, Result
-from kubeproof.conformance.systems.etcd.histories.order import MAY_WRITE, READS, WRITES, Conflict, changed_keys, check_time
-from kubeproof.conformance.systems.etcd.histories.possible import PossibleStore, Reason, check_all, no_request
-from kubeproof.conformance.systems.etcd.histories.store import difference
+from kubeproof.conformance.systems.etcd.histories.order import MAY_WRITE, READS, WRITES, Conflict, check_time, list_written_keys
+from kubeproof.conformance.systems.etcd.histories.possible import PossibleStore, Reason, check_all, make_gap_conflict
+from kubeproof.conformance.systems.etcd.histories.store import describe_difference
 
 MOST_KEYS = 20
 MOST_OPERATIONS = 200_000
@@ -42,7 +42,7 @@ class Contradiction(NamedTuple):
     explanation: Explanation
 
 
-class Answered(NamedTuple):
+class OperationTable(NamedTuple):
     """The operations with a response, sorted by revision, as parallel arrays. `before` is the revision of the previous one."""
 
     records: Any
@@ -53,21 +53,21 @@ class Answered(NamedTuple):
     before: Any
 
 
-def contradiction(examined: Examined, objects: Objects, limits: Limits) -> Contradiction | None:
+def confirm_contradiction(examined: Examined, objects: ObjectLoader, limits: Limits) -> Contradiction | None:
     """Return the first contradiction between the responses, or None if a small excerpt cannot prove one."""
     total = examined.counts.operations
-    rows = listed(examined.records, examined.known, examined.operations, ANSWERED, total)
+    rows = tabulate_operations(examined.records, examined.known, examined.operations, ANSWERED, total)
     rows = rows[:, np.lexsort((rows[3], rows[2], rows[1]))]  # This sorts by revision, then by rank, then by call.
-    table = Answered._make((*rows, np.append(1, rows[1, :-1])))
+    table = OperationTable._make((*rows, np.append(1, rows[1, :-1])))
     revisions_before = np.where(table.ranks == READS, table.revisions, table.revisions - 1)
     if revisions_before[0] > 1 + total - len(table.records):
         return None  # The history does not start with an empty store.
-    if len(inverted := _too_late(table)):
-        operations = objects.operations(table.records[inverted])
-        return _explained(lambda: check_time(operations), operations, Part((), ()), table, objects, limits)
+    if len(inverted := _find_time_inversion(table)):
+        operations = objects.load_operations(table.records[inverted])
+        return _explain_conflict(lambda: check_time(operations), operations, Part((), ()), table, objects, limits)
 
     # Each missing revision needs a request without a response, which was called before any later operation had returned.
-    unanswered = listed(examined.records, examined.known, examined.operations, UNANSWERED, total)
+    unanswered = tabulate_operations(examined.records, examined.known, examined.operations, UNANSWERED, total)
     latest_calls: Any = np.minimum.accumulate(table.ends[::-1])[::-1]
     missing = revisions_before - table.before
     has_unexplained_gap = missing > np.searchsorted(np.sort(unanswered[3]), latest_calls, "right")
@@ -76,16 +76,16 @@ def contradiction(examined: Examined, objects: Objects, limits: Limits) -> Contr
     stop = int(doubts[0]) if len(doubts) else len(missing) - 1
 
     # Only the keys of the first suspicious operation matter, or those of both writes if two claim one revision.
-    keys = {objects.text(int(key)) for key in np.flatnonzero(examined.doubts.keys)}
+    keys = {objects.load_string(int(key)) for key in np.flatnonzero(examined.doubts.keys)}
     if len(doubts):
         start = max(0, stop - 1) if is_duplicate_write[stop] else stop
-        for operation in objects.operations(table.records[start : stop + 1]):
-            keys.update(_keys(operation, examined, objects))
-    if len(keys) > MOST_KEYS or len(selected := _about(keys, examined)) > MOST_OPERATIONS:
+        for operation in objects.load_operations(table.records[start : stop + 1]):
+            keys.update(_list_suspect_keys(operation, examined, objects))
+    if len(keys) > MOST_KEYS or len(selected := _select_by_keys(keys, examined)) > MOST_OPERATIONS:
         return None
     until = table.records[: stop + 1]
-    kept = objects.operations(until[np.isin(until, selected) | (until == until[-1])])
-    unknown = objects.operations(selected[np.isin(selected, unanswered[0])])
+    kept = objects.load_operations(until[np.isin(until, selected) | (until == until[-1])])
+    unknown = objects.load_operations(selected[np.isin(selected, unanswered[0])])
     gap_ends = np.where(table.ranks == WRITES, table.revisions - 1, table.revisions)
     unmade: dict[int, int] = {}
     for index in np.flatnonzero(gap_ends[: stop + 1] > table.before[: stop + 1]):
@@ -96,19 +96,19 @@ def contradiction(examined: Examined, objects: Objects, limits: Limits) -> Contr
         store = SomeKeys(unknown, keys, unmade)
         if has_unexplained_gap[stop]:
             check_all(store, kept[:-1], limits)  # An earlier conflict takes precedence over the gap.
-            raise no_request(int(table.before[stop]) + 1, kept[-1])
+            raise make_gap_conflict(int(table.before[stop]) + 1, kept[-1])
         check_all(store, kept, limits)
 
-    concerned = {id(operation): operation for operation in (*objects.operations(selected), kept[-1])}
-    return _explained(check, [*concerned.values()], Part(keys, unmade), table, objects, limits)
+    concerned = {id(operation): operation for operation in (*objects.load_operations(selected), kept[-1])}
+    return _explain_conflict(check, [*concerned.values()], Part(keys, unmade), table, objects, limits)
 
 
-def _explained(
+def _explain_conflict(
     check: Callable[[], None],
     operations: list[Operation],
     part: Part,
-    table: Answered,
-    objects: Objects,
+    table: OperationTable,
+    objects: ObjectLoader,
     limits: Limits,
 ) -> Contradiction | None:
     """Run a check, and return the conflict that it finds among these operations with its explanation."""
@@ -116,15 +116,15 @@ def _explained(
         check()
     except Conflict as conflict:
         core, _ = explain(conflict, operations, limits, can_expire=False, part=part)
-        stuck = [objects.record(op) for op in (conflict.operation, conflict.other) if op is not None]
+        stuck = [objects.get_record(op) for op in (conflict.operation, conflict.other) if op is not None]
         end = np.flatnonzero(np.isin(table.records, stuck))[0]
-        prefix = objects.operations(table.records[max(0, end - MOST_OF_PREFIX) : end])
-        both = [*operations, *objects.operations(table.records[_backwards(table)])]
+        prefix = objects.load_operations(table.records[max(0, end - MOST_OF_PREFIX) : end])
+        both = [*operations, *objects.load_operations(table.records[_find_revision_regressions(table)])]
         return Contradiction(conflict, [*{id(op): op for op in both}.values()], Explanation(core, prefix))
     return None
 
 
-def _too_late(table: Answered) -> Any:
+def _find_time_inversion(table: OperationTable) -> Any:
     """Return the indices of an operation and of the first later one that had returned before its call, or an empty array."""
     certain = np.flatnonzero(table.ranks != MAY_WRITE)
     calls = table.calls[certain]
@@ -133,7 +133,7 @@ def _too_late(table: Answered) -> Any:
     return certain[[np.argmax(calls[: inverted[0]]), inverted[0]]] if len(inverted) else inverted
 
 
-def _backwards(table: Answered) -> Any:
+def _find_revision_regressions(table: OperationTable) -> Any:
     """Return the indices of operations with a lower revision than one that had returned before, and of those earlier ones."""
     by_end = np.argsort(table.ends, kind="stable")
     highest = np.maximum.accumulate(table.revisions[by_end])
@@ -143,11 +143,11 @@ def _backwards(table: Answered) -> Any:
     return np.append(lower, by_end[np.searchsorted(highest, highest[returned[lower] - 1])])
 
 
-def _about(keys: Collection[str], examined: Examined) -> Any:
+def _select_by_keys(keys: Collection[str], examined: Examined) -> Any:
     """Return the records of all operations that may read or change these keys."""
     slots = examined.records.slots
     ranks = examined.store.ranks
-    numbers = [examined.records.number(key) for key in keys]
+    numbers = [examined.records.intern(key) for key in keys]
     chosen = np.zeros(len(examined.store.latest), np.bool_)
     key_ranks = ranks[numbers] if len(ranks) and numbers else [0]
     chosen[numbers] = True
@@ -155,33 +155,33 @@ def _about(keys: Collection[str], examined: Examined) -> Any:
     return selected[: select(slots, examined.known, examined.operations, chosen, ranks, min(key_ranks), max(key_ranks), selected)]
 
 
-def _keys(operation: Operation, examined: Examined, objects: Objects) -> Iterator[str]:
+def _list_suspect_keys(operation: Operation, examined: Examined, objects: ObjectLoader) -> Iterator[str]:
     """Yield the keys about which a response may be wrong. Of a range, only those that differ from the replayed store."""
     request = operation.request
     response = operation.answer
     if request.txn is not None:
         yield from (condition.key for condition in request.txn.conditions or ())
-        yield from changed_keys(operation)
+        yield from list_written_keys(operation)
         has_failed = response.txn is not None and response.txn.failure
         steps = request.txn.operations_on_failure if has_failed else request.txn.operations_on_success
         for step, result in zip(steps or (), (response.txn and response.txn.results) or (), strict=False):
             if step.range is not None:
-                yield from _wrong_keys(step.range, result, examined, objects)
+                yield from _list_differing_keys(step.range, result, examined, objects)
     if request.range is not None and response.range is not None:
-        yield from _wrong_keys(request.range, response.range, examined, objects)
+        yield from _list_differing_keys(request.range, response.range, examined, objects)
 
 
-def _wrong_keys(wanted: Range, result: Result, examined: Examined, objects: Objects) -> Iterator[str]:
+def _list_differing_keys(wanted: Range, result: Result, examined: Examined, objects: ObjectLoader) -> Iterator[str]:
     returned = {pair.key: pair for pair in result.pairs or ()}
     last = max(returned, default="") if wanted.limit and len(returned) >= wanted.limit else None
     changes = examined.store.latest[np.flatnonzero(examined.store.latest)]
-    existing = {pair.key: pair for change in changes if (pair := objects.pair(int(change))) is not None}
+    existing = {pair.key: pair for change in changes if (pair := objects.load_pair(int(change))) is not None}
     for key in {*returned, *existing}:
         is_selected = wanted.start <= key and (key < wanted.end or wanted.end == ALL) if wanted.end else key == wanted.start
         is_expected = is_selected and (last is None or key <= last)
         if key not in returned and not is_expected:
             continue
-        if difference(existing.get(key), returned.get(key), keys_only=wanted.keys_only):
+        if describe_difference(existing.get(key), returned.get(key), keys_only=wanted.keys_only):
             yield key
 
 

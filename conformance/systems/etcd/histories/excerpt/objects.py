@@ -13,16 +13,16 @@ from typing import Any
 
 from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined
 from kubeproof.conformance.systems.etcd.histories.compiled.records import WATCH
-from kubeproof.conformance.systems.etcd.histories.compiled.selection import number_after
+from kubeproof.conformance.systems.etcd.histories.compiled.selection import find_index_in_file
 from kubeproof.conformance.systems.etcd.histories.compiled.store import KEY, REVISION, VALUE_AT, VERSION
-from kubeproof.conformance.systems.etcd.histories.compiled.watches import responses_about
+from kubeproof.conformance.systems.etcd.histories.compiled.watches import find_responses_in_range
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation, Pair, Value
-from kubeproof.conformance.systems.etcd.histories.records.objects import object_of
-from kubeproof.conformance.systems.etcd.histories.report import line_of
+from kubeproof.conformance.systems.etcd.histories.records.objects import load_object
+from kubeproof.conformance.systems.etcd.histories.report import find_object_line
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 
 
-class Objects:
+class ObjectLoader:
     """Creates objects from the records of one history. An operation is created only once, as checkers compare by identity."""
 
     def __init__(self, found: Examined, paths: Sequence[str]) -> None:
@@ -32,36 +32,36 @@ class Objects:
         self._records: dict[int, int] = {}
         """By `id()`, the record of each operation, and for each watch response the record of its watch."""
 
-    def operations(self, records: Any) -> list[Operation]:
+    def load_operations(self, records: Any) -> list[Operation]:
         """Return the operations of some records. Those without a response end at NEVER."""
-        return [self._operation(int(record)) for record in records]
+        return [self._load_operation(int(record)) for record in records]
 
-    def _operation(self, record: int) -> Operation:
+    def _load_operation(self, record: int) -> Operation:
         if record not in self._operations:
-            operation = object_of(self._found.records, Operation, record)
+            operation = load_object(self._found.records, Operation, record)
             if operation.answer.error:
                 operation.end = NEVER
             self._records[id(operation)] = record
             self._operations[record] = operation
         return self._operations[record]
 
-    def record(self, operation: Operation) -> int:
+    def get_record(self, operation: Operation) -> int:
         """Return the record from which an operation was created."""
         return self._records[id(operation)]
 
     def is_stale(self, operation: Operation) -> bool:
         """Return whether an operation is a serializable read. These are stored after all other operations."""
-        return 0 < self._found.stale_reads <= self.record(operation)
+        return 0 < self._found.stale_reads <= self.get_record(operation)
 
-    def watch(self, record: int, low: int, high: int) -> Watch:
+    def load_watch(self, record: int, low: int, high: int) -> Watch:
         """Return a watch with only its responses for the revisions from `low` to `high`, starting with the events before."""
         slots = self._found.records.slots
-        request = object_of(self._found.records, WatchRequest, int(slots[record + WATCH.request]))
-        response, count = map(int, responses_about(slots, record, low, high))
+        request = load_object(self._found.records, WatchRequest, int(slots[record + WATCH.request]))
+        response, count = map(int, find_responses_in_range(slots, record, low, high))
         is_from_start = response == slots[record + WATCH.responses]
         responses = []
         for _ in range(count):
-            responses.append(object_of(self._found.records, Response, response))
+            responses.append(load_object(self._found.records, Response, response))
             self._records[id(responses[-1])] = record
             response = int(slots[response])
         if responses and responses[0].events and not is_from_start:
@@ -69,22 +69,22 @@ class Objects:
             request.revision = responses[0].events[0].revision
         return Watch(request, responses)
 
-    def pair(self, change: int) -> Pair | None:
+    def load_pair(self, change: int) -> Pair | None:
         """Return the pair that a change of the store has written, or None if it was a deletion."""
         key, revision, version, value = self._found.store.changes[change, [KEY, REVISION, VERSION, VALUE_AT]].tolist()
         if not version:
             return None
-        return Pair(self.text(key), object_of(self._found.records, Value, value), revision, version)
+        return Pair(self.load_string(key), load_object(self._found.records, Value, value), revision, version)
 
-    def text(self, number: int) -> str:
+    def load_string(self, number: int) -> str:
         """Return the interned string with this number."""
-        return self._found.records.texts.bytes_of(number).decode()
+        return self._found.records.texts.get_bytes(number).decode()
 
-    def place(self, item: Operation | Response | Watch) -> tuple[str, int | None]:
+    def locate(self, item: Operation | Response | Watch) -> tuple[str, int | None]:
         """Return the file and the line of an operation, or of the watch that a response belongs to."""
         record = self._records[id(item)]
         file = bisect_left(self._found.records.begins, record) - 1
         list_heads = self._found.operations, self._found.stale_reads, self._found.watches
         first = max(head for head in list_heads if head <= record)
-        number = number_after(self._found.records.slots, first, record, self._found.records.begins[file])
-        return self._paths[file], line_of(self._paths[file], int(number))
+        number = find_index_in_file(self._found.records.slots, first, record, self._found.records.begins[file])
+        return self._paths[file], find_object_line(self._paths[file], int(number))

@@ -14,23 +14,23 @@ import numpy as np
 from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined
 from kubeproof.conformance.systems.etcd.histories.compiled.records import EVENT, OPERATION, REQUEST
 from kubeproof.conformance.systems.etcd.histories.compiled.store import KEY, REVISION
-from kubeproof.conformance.systems.etcd.histories.excerpt.objects import Objects
+from kubeproof.conformance.systems.etcd.histories.excerpt.objects import ObjectLoader
 from kubeproof.conformance.systems.etcd.histories.store import Changes
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
 
-def watches_about(examined: Examined, objects: Objects, low: int, high: int) -> list[Watch]:
+def extract_watches(examined: Examined, objects: ObjectLoader, low: int, high: int) -> list[Watch]:
     """Return all watches, each reduced to its responses for the revisions from `low` to `high`."""
     watches = []
     record = examined.watches
     while record:
-        watches.append(objects.watch(record, low, high))
+        watches.append(objects.load_watch(record, low, high))
         record = int(examined.records.slots[record])
     return watches
 
 
-def timeline(examined: Examined, objects: Objects, low: int, high: int) -> Timeline:
+def extract_timeline(examined: Examined, objects: ObjectLoader, low: int, high: int) -> Timeline:
     """Return the changes of the revisions from `low` to `high`, preceded by the last earlier change of each key."""
     store = examined.store
     latest = np.zeros(len(store.latest), np.int64)
@@ -38,7 +38,7 @@ def timeline(examined: Examined, objects: Objects, low: int, high: int) -> Timel
     changes: defaultdict[int, Changes] = defaultdict(dict)
     for change in (*np.sort(latest[latest > 0]), *range(store.first[low], store.first[high + 1])):
         key, revision = map(int, store.changes[change, [KEY, REVISION]])
-        changes[revision][objects.text(key)] = objects.pair(int(change))
+        changes[revision][objects.load_string(key)] = objects.load_pair(int(change))
     return Timeline(changes.items(), ordered=examined.counts.last_answered)
 
 
@@ -49,12 +49,12 @@ def has_guesses(examined: Examined) -> bool:
     without_writer = np.flatnonzero(examined.order.writers[2 : examined.counts.last_answered + 1] == 0) + 2
     for revision in without_writer.tolist():
         changed = store.changes[store.first[revision] : store.first[revision + 1], KEY].tolist()
-        if not {*changed} <= {*_seen(examined, revision)} and not _has_ended_lease(examined, revision):
+        if not {*changed} <= {*_list_delivered_keys(examined, revision)} and not _has_revocation(examined, revision):
             return True
     return False
 
 
-def _seen(examined: Examined, revision: int) -> Iterator[int]:
+def _list_delivered_keys(examined: Examined, revision: int) -> Iterator[int]:
     """Yield the keys for which watches have delivered an event at a revision."""
     order = examined.order
     link = int(examined.order.shown[revision])
@@ -63,7 +63,7 @@ def _seen(examined: Examined, revision: int) -> Iterator[int]:
         yield int(examined.records.slots[event + EVENT.key])
 
 
-def _has_ended_lease(examined: Examined, revision: int) -> bool:
+def _has_revocation(examined: Examined, revision: int) -> bool:
     """Return whether the revocation of a lease has returned this revision."""
     if not examined.counts.leases:
         return False

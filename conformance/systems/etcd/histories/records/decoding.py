@@ -25,18 +25,18 @@ from kubeproof.conformance.systems.etcd.histories.records.fields import (
     TEXT,
     TRUTH,
     Fields,
-    fields_of,
+    build_field_tables,
 )
 from kubeproof.conformance.systems.etcd.histories.records.texts import (
     Texts,
-    enter,
-    number_of,
-    quoted,
-    texts_with_room,
-    unescaped,
-    with_more_room,
+    allocate_texts,
+    grow_texts,
+    intern_bytes,
+    intern_hashed,
+    scan_string,
+    unescape,
 )
-from kubeproof.conformance.systems.etcd.histories.records.words import MARGIN, compiled, word
+from kubeproof.conformance.systems.etcd.histories.records.words import MARGIN, compiled, load_word
 
 QUOTE, COMMA, COLON, OPEN, CLOSE, BEGIN, END, MINUS, ZERO, NINE = b'",:{}[]-09'
 BACKSLASH = 92
@@ -49,7 +49,7 @@ MORE_TEXT, MORE_ROOM, UNUSUAL = range(3)
 """Why the decoder has stopped."""
 AT, DEPTH, USED = range(3)
 """The entries of the decoder's state: the offset of the next byte, the depth of nesting, and the number of used slots."""
-DEEPEST = 64
+DEPTH_MAX = 64
 SHAPE, IS_FIRST, PLACE, SEEN, EXPECTED, CONTENT, INNER, LINK, STRUCT = range(9)
 """The columns of a stack frame, which stands for an open object or array.
 
@@ -57,7 +57,7 @@ For an object, they hold its record, a bit for each field so far, and the field 
 the type of its items, and the slot that will link to the next one.
 """
 STREAM, OBJECT, ARRAY = range(3)
-LARGEST = 64
+RECORD_SLOTS_MAX = 64
 """The maximum number of slots in a record."""
 
 
@@ -72,16 +72,16 @@ class Records:
         """`length` is about that of the text; memory is only taken as it is used."""
         self.slots = np.zeros(max(1 << 20, length // 3), np.int64)
         self._text, self._plain = np.zeros((2, 1 << 20), np.uint8)
-        self.texts = texts_with_room(1 << 16, 1 << 18)
-        self._fields = fields_of(*structs)
+        self.texts = allocate_texts(1 << 16, 1 << 18)
+        self._fields = build_field_tables(*structs)
         self._structs = structs
-        self._state = np.array([0, 0, LARGEST])
+        self._state = np.array([0, 0, RECORD_SLOTS_MAX])
         self.begins: list[int] = []
         """For each file, the index after which its records start."""
 
     def read(self, struct: type[Struct], files: Iterable[Iterable[bytes]]) -> int:
         """Decode all objects of some files into a linked list, and return the index of its first record. Raises Unusual."""
-        frames = np.zeros((DEEPEST, 9), np.int64)
+        frames = np.zeros((DEPTH_MAX, 9), np.int64)
         first = self._state[USED]
         self._state[USED] += 1
         frames[0, [CONTENT, INNER, LINK]] = RECORD, self._structs.index(struct) + 1, first
@@ -107,7 +107,7 @@ class Records:
         self._text[end : end + MARGIN] = 0
         self._state[AT] = 0
         while (reason := self._decode_text(end, frames)) == MORE_ROOM:
-            self._make_room(end)
+            self._grow(end)
         if reason == UNUSUAL:
             raise Unusual
         at = self._state[AT]
@@ -117,16 +117,16 @@ class Records:
     def _decode_text(self, end: int, frames: Any) -> int:
         return int(decode(self._text, end, self._plain, self._fields, self.slots, self.texts, frames, self._state))
 
-    def number(self, text: str) -> int:
+    def intern(self, text: str) -> int:
         """Return the number of a string, which need not occur in the input."""
         encoded = text.encode()
-        return int(enter(self.texts, np.frombuffer(encoded + bytes(MARGIN), np.uint8), len(encoded)))
+        return int(intern_bytes(self.texts, np.frombuffer(encoded + bytes(MARGIN), np.uint8), len(encoded)))
 
-    def _make_room(self, words: int) -> None:
-        if self._state[USED] + LARGEST > len(self.slots):
+    def _grow(self, words: int) -> None:
+        if self._state[USED] + RECORD_SLOTS_MAX > len(self.slots):
             self.slots.resize(len(self.slots) * 5 // 4, refcheck=False)  # new slots are 0
         else:
-            self.texts = with_more_room(self.texts, words)
+            self.texts = grow_texts(self.texts, words)
 
 
 def _require_utf8(characters: IncrementalDecoder, block: bytes) -> None:
@@ -147,9 +147,9 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
         state[AT] = at
         state[DEPTH] = depth
         state[USED] = used
-        if used + LARGEST > len(slots):
+        if used + RECORD_SLOTS_MAX > len(slots):
             return MORE_ROOM
-        at = after_space(text, at)
+        at = skip_space(text, at)
         shape = frames[depth, SHAPE]
         content = frames[depth, CONTENT]
         inner = frames[depth, INNER]
@@ -166,15 +166,15 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 continue
             if not frames[depth, IS_FIRST]:
                 if text[at] != COMMA:
-                    return _failed(at, end)
-                at = after_space(text, at + 1)
+                    return _classify_failure(at, end)
+                at = skip_space(text, at + 1)
         # In an object, the name of the field determines the expected type and the slot of the value.
         if shape == OBJECT:
             struct = frames[depth, STRUCT]
-            field, at = _field(text, at, fields, struct, frames[depth, EXPECTED])
+            field, at = _parse_field_name(text, at, fields, struct, frames[depth, EXPECTED])
             if text[at] != COLON:
-                return _failed(at, end)
-            at = after_space(text, at + 1)
+                return _classify_failure(at, end)
+            at = skip_space(text, at + 1)
             content = ANYTHING
             if field >= 0:
                 slot = field - fields.begins[struct] + 1
@@ -189,20 +189,20 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
         outer = depth
         if byte == QUOTE:
             start = at + 1
-            at, digest = quoted(text, start)
+            at, digest = scan_string(text, start)
             length = 0
             if text[at] == BACKSLASH:
-                at, length = unescaped(text, start, plain)
+                at, length = unescape(text, start, plain)
             if text[at] != QUOTE or (content != TEXT and content != ANYTHING):
-                return _failed(at, end)
+                return _classify_failure(at, end)
             if content == TEXT:
-                number = enter(texts, plain, length) if length else number_of(texts, text, start, at - start, digest)
+                number = intern_bytes(texts, plain, length) if length else intern_hashed(texts, text, start, at - start, digest)
                 if number < 0:
                     return MORE_ROOM
                 slots[link] = number
             at += 1
         elif byte in (OPEN, BEGIN):
-            if (content != (RECORD if byte == OPEN else LIST) and content != ANYTHING) or depth + 1 == DEEPEST:
+            if (content != (RECORD if byte == OPEN else LIST) and content != ANYTHING) or depth + 1 == DEPTH_MAX:
                 return UNUSUAL
             depth += 1
             frames[depth, SHAPE] = OBJECT if byte == OPEN else ARRAY
@@ -226,13 +226,13 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 frames[depth, CONTENT] = ANYTHING
             at += 1
         elif byte == MINUS or ZERO <= byte <= NINE:
-            at, value, is_integer = _integer(text, at)
+            at, value, is_integer = _parse_integer(text, at)
             if at >= end or not is_integer or (content != INTEGER and content != ANYTHING):
-                return _failed(at, end)
+                return _classify_failure(at, end)
             if content == INTEGER:
                 slots[link] = value
         else:
-            name = np.int64(word(text, at) & np.uint64(0xFFFFFFFF))
+            name = np.int64(load_word(text, at) & np.uint64(0xFFFFFFFF))
             is_truth = content in (TRUTH, ANYTHING)
             if name == NULL and (is_nullable or content == ANYTHING):
                 value = 0
@@ -242,7 +242,7 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 value = 0
                 at = at + 1
             else:
-                return _failed(at, end)
+                return _classify_failure(at, end)
             at += 4
             if content != ANYTHING:
                 slots[link] = value
@@ -250,13 +250,13 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
 
 
 @compiled
-def _failed(at: int, end: int) -> int:
+def _classify_failure(at: int, end: int) -> int:
     """Return why decoding stops at unexpected input. Near the end of the block, a token may merely be cut off."""
     return MORE_TEXT if at + 8 > end else UNUSUAL
 
 
 @compiled
-def after_space(text: Any, at: int) -> int:
+def skip_space(text: Any, at: int) -> int:
     """Return the offset of the next byte that is not white space. The zeros after the text end the loop."""
     byte = text[at]
     while byte in (SPACE, NEW_LINE, TAB, RETURN):
@@ -266,7 +266,7 @@ def after_space(text: Any, at: int) -> int:
 
 
 @compiled
-def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tuple[int, int]:
+def _parse_field_name(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tuple[int, int]:
     """Return the field whose name starts here (-1 if the struct has none), and the offset of the colon after it.
 
     Fields usually come in the order of their declaration, so the search starts with the `expected` one.
@@ -276,7 +276,7 @@ def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tu
     at += 1
     first = fields.begins[struct]
     last = fields.begins[struct + 1]
-    words = word(text, at), word(text, at + 8), word(text, at + 16)
+    words = load_word(text, at), load_word(text, at + 8), load_word(text, at + 16)
     for number in range(last - first):
         field = expected + number
         if field >= last:
@@ -284,13 +284,13 @@ def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tu
         names = fields.names[field]
         # This compares 24 bytes at once. `names` has three words, each followed by the mask of its significant bits.
         if not ((words[0] ^ names[0]) & names[1] | (words[1] ^ names[2]) & names[3] | (words[2] ^ names[4]) & names[5]):
-            return field, after_space(text, at + fields.lengths[field])
-    at, _ = quoted(text, at)
-    return -1, after_space(text, at + 1) if text[at] == QUOTE else at
+            return field, skip_space(text, at + fields.lengths[field])
+    at, _ = scan_string(text, at)
+    return -1, skip_space(text, at + 1) if text[at] == QUOTE else at
 
 
 @compiled
-def _integer(text: Any, at: int) -> tuple[int, int, bool]:
+def _parse_integer(text: Any, at: int) -> tuple[int, int, bool]:
     """Return the offset after a number, its value, and whether it is an integer that fits into a slot."""
     is_negative = text[at] == MINUS
     if is_negative:

@@ -1,8 +1,8 @@
 """Derives the schema for the compiled JSON parser (decoding.py) from msgspec Structs.
 
 The parser stores each object as a *record* of integer *slots*: slot 0 links to the next record of a list, and the fields follow
-in the order of their declaration. It cannot inspect Python types, so `fields_of` flattens their JSON names and types into
-arrays. `slots` gives the offsets to code that reads records.
+in the order of their declaration. It cannot inspect Python types, so `build_field_tables` flattens their JSON names and types
+into arrays. `assign_slots` gives the offsets to code that reads records.
 """
 
 from __future__ import annotations
@@ -50,25 +50,25 @@ class Fields(NamedTuple):
 
 
 @cache
-def slots(struct: type[Struct]) -> Any:
+def assign_slots(struct: type[Struct]) -> Any:
     """Return a named tuple with the slot of each field, under its name in Python."""
-    names = [field.name for field in _fields(struct)]
+    names = [field.name for field in _inspect_fields(struct)]
     return namedtuple(struct.__name__, names)(*range(1, len(names) + 1))
 
 
 @cache
-def contents(struct: type[Struct]) -> Sequence[tuple[str, int, Any, bool]]:
+def describe_fields(struct: type[Struct]) -> Sequence[tuple[str, int, Any, bool]]:
     """Return for each field its name in Python, its kind of content, its nested struct, and whether it is required."""
-    return [(field.name, *_content(field.type)[:2], field.required) for field in _fields(struct)]
+    return [(field.name, *_classify_type(field.type)[:2], field.required) for field in _inspect_fields(struct)]
 
 
-def _fields(struct: type[Struct]) -> Sequence[inspect.Field]:
+def _inspect_fields(struct: type[Struct]) -> Sequence[inspect.Field]:
     found = inspect.type_info(struct)
     assert isinstance(found, inspect.StructType)
     return found.fields
 
 
-def fields_of(*roots: type[Struct]) -> Fields:
+def build_field_tables(*roots: type[Struct]) -> Fields:
     """Return the fields of these structs, which are numbered first, and of all structs nested in them."""
     structs = [*roots]
     begins = [0, 0]
@@ -76,13 +76,13 @@ def fields_of(*roots: type[Struct]) -> Fields:
     required = [0]
     rows: list[tuple[Any, ...]] = []
     for struct in structs:  # Nested structs are appended during the loop.
-        fields = _fields(struct)
+        fields = _inspect_fields(struct)
         for field in fields:
-            content, inner, is_nullable = _content(field.type)
+            content, inner, is_nullable = _classify_type(field.type)
             if inner is not None and inner not in structs:
                 structs.append(inner)
             number = 0 if inner is None else structs.index(inner) + 1
-            rows.append((_words(field.encode_name), len(field.encode_name) + 1, content, number, is_nullable))
+            rows.append((_pack_name(field.encode_name), len(field.encode_name) + 1, content, number, is_nullable))
         begins.append(len(rows))
         sizes.append(len(fields) + 1)
         required.append(sum(1 << slot for slot, field in enumerate(fields, 1) if field.required))
@@ -92,7 +92,7 @@ def fields_of(*roots: type[Struct]) -> Fields:
     return Fields._make([*first, np.array(names, np.uint64), *others])
 
 
-def _content(type_: inspect.Type) -> tuple[int, type[Struct] | None, bool]:
+def _classify_type(type_: inspect.Type) -> tuple[int, type[Struct] | None, bool]:
     """Return the kind of content of a field with this type, its nested struct, and whether it may be null."""
     types = type_.types if isinstance(type_, inspect.UnionType) else (type_,)
     others = [member for member in types if not isinstance(member, inspect.NoneType)]
@@ -104,7 +104,7 @@ def _content(type_: inspect.Type) -> tuple[int, type[Struct] | None, bool]:
     return content, inner.cls if isinstance(inner, inspect.StructType) else None, len(others) < len(types)
 
 
-def _words(name: str) -> list[int]:
+def _pack_name(name: str) -> list[int]:
     """Return a name as three words, each followed by the mask of its significant bits."""
     text = name.encode() + b'"'
     if len(text) > LONGEST_NAME:

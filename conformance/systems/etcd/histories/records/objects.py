@@ -11,28 +11,28 @@ from typing import Any, TypeVar
 from msgspec import Struct
 
 from kubeproof.conformance.systems.etcd.histories.records.decoding import Records
-from kubeproof.conformance.systems.etcd.histories.records.fields import INTEGER, LIST, NEXT, RECORD, TEXT, TRUTH, contents
+from kubeproof.conformance.systems.etcd.histories.records.fields import INTEGER, LIST, NEXT, RECORD, TEXT, TRUTH, describe_fields
 
 Item = TypeVar("Item", bound=Struct)
 
 
-def object_of(records: Records, struct: type[Item], record: int) -> Item:
+def load_object(records: Records, struct: type[Item], record: int) -> Item:
     """Return the object of a record. An absent or empty field gets its default, or the empty value if it is required."""
     values: dict[str, Any] = {}
-    for slot, (name, content, inner, is_required) in enumerate(contents(struct), 1):
+    for slot, (name, content, inner, is_required) in enumerate(describe_fields(struct), 1):
         value = int(records.slots[record + slot])
         if not value:
             if is_required:
                 values[name] = "" if content == TEXT else 0
         elif content == RECORD:
-            values[name] = object_of(records, inner, value)
+            values[name] = load_object(records, inner, value)
         elif content == LIST:
             values[name] = items = []
             while value:
-                items.append(object_of(records, inner, value))
+                items.append(load_object(records, inner, value))
                 value = int(records.slots[value + NEXT])
         elif content == TEXT:
-            values[name] = records.texts.bytes_of(value).decode()
+            values[name] = records.texts.get_bytes(value).decode()
         elif content == INTEGER:
             values[name] = value
         elif content == TRUTH:

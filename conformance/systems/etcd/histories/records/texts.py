@@ -2,7 +2,7 @@
 
 Equal strings get the same number, and the empty string has 0. So the compiled checks of etcd's histories compare keys and
 values as integers. Strings are scanned, hashed and compared eight bytes at a time, and found by a hash table with linear
-probing. Those with escapes take a slower path (`unescaped`).
+probing. Those with escapes take a slower path (`unescape`).
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.systems.etcd.histories.records.words import compiled, word, zero_bytes_below
+from kubeproof.conformance.systems.etcd.histories.records.words import compiled, count_trailing_zero_bytes, load_word
 
 _ONES = np.uint64(0x0101010101010101)
 _HIGH = np.uint64(0x8080808080808080)
@@ -38,32 +38,32 @@ class Texts(NamedTuple):
     words: Any
     used: Any
 
-    def in_order(self, numbers: Any) -> Any:
+    def sort_numbers(self, numbers: Any) -> Any:
         """Sort the numbers of strings by the strings that they stand for."""
-        return sorted(numbers.tolist(), key=self.bytes_of)
+        return sorted(numbers.tolist(), key=self.get_bytes)
 
-    def bytes_of(self, number: int) -> bytes:
+    def get_bytes(self, number: int) -> bytes:
         """Return a string in UTF-8."""
         length = int(self.words[number])
         return bytes(self.words[number + 1 : number + 2 + length // 8].tobytes()[:length])
 
 
-def texts_with_room(count: int, words: int) -> Texts:
+def allocate_texts(count: int, words: int) -> Texts:
     """Return a table that has only the empty string, with capacity for `count` others in this many `words`."""
     return Texts(np.zeros(1 << (2 * count).bit_length(), np.uint64), np.zeros(words, np.uint64), np.array([1, 1]))
 
 
-def with_more_room(texts: Texts, words: int) -> Texts:
+def grow_texts(texts: Texts, words: int) -> Texts:
     """Return a copy with at least twice the capacity, plus that for one string of this many `words`."""
-    more = texts_with_room(len(texts.table), 2 * len(texts.words) + words)
+    more = allocate_texts(len(texts.table), 2 * len(texts.words) + words)
     more.words[: len(texts.words)] = texts.words
     more.used[:] = texts.used
-    enter_all(more)
+    rehash(more)
     return more
 
 
 @compiled
-def enter_all(texts: Texts) -> None:
+def rehash(texts: Texts) -> None:
     """Insert all stored strings into the hash table, which must be empty."""
     number = 1
     mask = len(texts.table) - 1
@@ -71,8 +71,8 @@ def enter_all(texts: Texts) -> None:
         length: Any = np.int64(texts.words[number])
         digest = _EMPTY
         for at in range(number + 1, number + 1 + length // 8):
-            digest = _mixed(digest ^ texts.words[at])
-        digest = _mixed(digest ^ (texts.words[number + 1 + length // 8] if length % 8 else _EMPTY))
+            digest = _mix(digest ^ texts.words[at])
+        digest = _mix(digest ^ (texts.words[number + 1 + length // 8] if length % 8 else _EMPTY))
         slot = np.int64(digest & _LOWER_HALF) & mask
         while texts.table[slot]:
             slot = (slot + 1) & mask
@@ -81,40 +81,40 @@ def enter_all(texts: Texts) -> None:
 
 
 @compiled
-def enter(texts: Texts, text: Any, length: int) -> int:
+def intern_bytes(texts: Texts, text: Any, length: int) -> int:
     """Intern the first `length` bytes of `text`, and return their number."""
     digest = _EMPTY
     for at in range(0, length - 7, 8):
-        digest = _mixed(digest ^ word(text, at))
-    digest = _mixed(digest ^ (word(text, length // 8 * 8) & _FIRST_BYTES[length % 8]))
-    return number_of(texts, text, 0, length, digest)
+        digest = _mix(digest ^ load_word(text, at))
+    digest = _mix(digest ^ (load_word(text, length // 8 * 8) & _FIRST_BYTES[length % 8]))
+    return intern_hashed(texts, text, 0, length, digest)
 
 
 @compiled
-def _mixed(digest: Any) -> Any:
+def _mix(digest: Any) -> Any:
     digest *= _FACTOR
     return digest ^ (digest >> _HALF)
 
 
 @compiled
-def quoted(text: Any, at: int) -> tuple[int, Any]:
+def scan_string(text: Any, at: int) -> tuple[int, Any]:
     """Scan a string up to the first quotation mark, backslash or control character. Returns that offset, and the digest."""
     digest = _EMPTY
     while True:
-        part = word(text, at)
+        part = load_word(text, at)
         quotes = part ^ _QUOTES
         backslashes = part ^ _BACKSLASHES
         # `(x - _ONES) & ~x & _HIGH` marks the first zero byte of x. With `_SPACES`, it marks the first byte below a space.
         ends = ((quotes - _ONES) & ~quotes | (backslashes - _ONES) & ~backslashes | (part - _SPACES) & ~part) & _HIGH
         if ends:
-            count = zero_bytes_below(ends)
-            return at + count, _mixed(digest ^ (part & _FIRST_BYTES[count]))
-        digest = _mixed(digest ^ part)
+            count = count_trailing_zero_bytes(ends)
+            return at + count, _mix(digest ^ (part & _FIRST_BYTES[count]))
+        digest = _mix(digest ^ part)
         at += 8
 
 
 @compiled
-def number_of(texts: Texts, text: Any, at: int, length: int, digest: Any) -> int:
+def intern_hashed(texts: Texts, text: Any, at: int, length: int, digest: Any) -> int:
     """Intern a string whose digest is known. Returns its number, or -1 if it is new and the table is full."""
     if length == 0:
         return 0
@@ -137,7 +137,7 @@ def number_of(texts: Texts, text: Any, at: int, length: int, digest: Any) -> int
     texts.used[1] = number + 1 + (length + 7) // 8
     slot = number + 1
     while length > 0:
-        texts.words[slot] = word(text, at) & _FIRST_BYTES[min(8, length)]
+        texts.words[slot] = load_word(text, at) & _FIRST_BYTES[min(8, length)]
         slot = slot + 1
         at = at + 8
         length = length - 8
@@ -150,7 +150,7 @@ def _is_text(words: Any, number: int, text: Any, at: int, length: int) -> bool:
         return False
     while length > 0:
         number += 1
-        if words[number] != word(text, at) & _FIRST_BYTES[min(8, length)]:
+        if words[number] != load_word(text, at) & _FIRST_BYTES[min(8, length)]:
             return False
         at = at + 8
         length = length - 8
@@ -158,7 +158,7 @@ def _is_text(words: Any, number: int, text: Any, at: int, length: int) -> bool:
 
 
 @compiled
-def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
+def unescape(text: Any, at: int, plain: Any) -> tuple[int, int]:
     """Copy a string to `plain` with its escapes resolved. Returns the offset at which it has stopped, and the length.
 
     If there is no quotation mark at that offset, the string is incomplete or unsupported.
@@ -173,7 +173,7 @@ def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
             continue
         byte = text[at + 1]
         if byte == _UNICODE:
-            code = _hexadecimal(text, at + 2)
+            code = _parse_hex(text, at + 2)
             if code < 0 or 0xD800 <= code < 0xE000:  # Surrogate pairs are left to msgspec.
                 return at, length
             length = _encode(code, plain, length)
@@ -191,7 +191,7 @@ def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
 
 
 @compiled
-def _hexadecimal(text: Any, at: int) -> int:
+def _parse_hex(text: Any, at: int) -> int:
     """Return the value of four hexadecimal digits, or -1 if they are invalid."""
     code = 0
     for index in range(at, at + 4):

@@ -1,8 +1,8 @@
 """Two LLVM intrinsics with which the compiled JSON parser processes eight bytes of text at a time.
 
-`word` is an unaligned 64-bit load from an array of bytes, and `zero_bytes_below` finds the first marked byte in such a word.
-Loads may reach past the end of the text, so every buffer needs MARGIN extra bytes. This module also has the `compiled`
-decorator of the folder.
+`load_word` is an unaligned 64-bit load from an array of bytes, and `count_trailing_zero_bytes` finds the first marked byte in
+such a word. Loads may reach past the end of the text, so every buffer needs MARGIN extra bytes. This module also has the
+`compiled` decorator of the folder.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ compiled: Any = Compiler(Path(__file__).parent)(_nrt=False)
 
 
 @intrinsic
-def _word(_: Any, text: Any, at: Any) -> Any:
+def _load_word(_: Any, text: Any, at: Any) -> Any:
     """Load the eight bytes from an offset on. The first one is the least significant."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
@@ -36,7 +36,7 @@ def _word(_: Any, text: Any, at: Any) -> Any:
 
 
 @intrinsic
-def _zero_bytes_below(_: Any, bits: Any) -> Any:
+def _count_trailing_zero_bytes(_: Any, bits: Any) -> Any:
     """Count the bytes below the lowest set bit."""
 
     def generate(_: Any, builder: Any, __: Any, arguments: Any) -> Any:
@@ -46,5 +46,5 @@ def _zero_bytes_below(_: Any, bits: Any) -> Any:
     return types.int64(bits), generate
 
 
-word: Any = _word
-zero_bytes_below: Any = _zero_bytes_below
+load_word: Any = _load_word
+count_trailing_zero_bytes: Any = _count_trailing_zero_bytes

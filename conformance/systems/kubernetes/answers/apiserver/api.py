@@ -23,13 +23,13 @@ from msgspec import UNSET, Struct, UnsetType, field
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import PATTERNS, Comparison, Difference, VersionBetween
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normalize_response
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, ResponseMismatch
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json, is_yaml
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.access import Access, Authorization
 from kubeproof.impl.apiserver.alone import Alone
@@ -76,11 +76,11 @@ class OpenWatch(NamedTuple):
     watch: Watch
     version: VersionBetween | None
 
-    def events(self, now: str) -> list[dict[str, Any]]:
+    def take_events(self, now: str) -> list[dict[str, Any]]:
         """Return the events that the watch has delivered since the last call."""
-        return [self._in_any_version(event)._asdict() for event in self.watch.take(now)]
+        return [self._widen_bookmark_version(event)._asdict() for event in self.watch.take(now)]
 
-    def _in_any_version(self, event: Event) -> Event:
+    def _widen_bookmark_version(self, event: Event) -> Event:
         if event.type != "BOOKMARK" or self.version is None:
             return event
         metadata = event.object["metadata"] | {"resourceVersion": self.version}
@@ -103,7 +103,7 @@ class ApiChecker(ComparingChecker):
         self._comparison = Comparison()
 
     def take(self, line: int, exchange: Exchange) -> None:
-        """Replay and check one line. Raises OtherAnswer or CannotBeJudged."""
+        """Replay and check one line. Raises ResponseMismatch or CannotBeJudged."""
         if exchange.i != self.events:
             raise CannotBeJudged(f"i: expected {self.events}, the number of the request, got {exchange.i}")
         if exchange.compact is not None:
@@ -111,7 +111,7 @@ class ApiChecker(ComparingChecker):
         elif exchange.restart:
             self._server.restart()
         elif exchange.close or exchange.method:
-            code, response = self._closed(exchange.close) if exchange.close else self._answered(exchange)
+            code, response = self._close_watch(exchange.close) if exchange.close else self._send_to_reference(exchange)
             self._answers[exchange.i] = response
             self._compare(line, exchange, code, response)
         else:
@@ -121,18 +121,20 @@ class ApiChecker(ComparingChecker):
     def _compare(self, line: int, exchange: Exchange, code: int, response: Any) -> None:
         if exchange.code is UNSET:
             raise CannotBeJudged("code: expected the HTTP status of the response")
-        difference = self._comparison.difference(normal_form(response), _normal_form(exchange.answer), "answer")
+        difference = self._comparison.find_difference(
+            normalize_response(response), _normalize_recorded(exchange.answer), "answer"
+        )
         if code != exchange.code:
             difference = Difference("code", code, exchange.code)
         if difference:
-            raise OtherAnswer(line, str(exchange), difference)
+            raise ResponseMismatch(line, str(exchange), difference)
         self.has_compared = True
 
-    def _answered(self, exchange: Exchange) -> tuple[int, Any]:
+    def _send_to_reference(self, exchange: Exchange) -> tuple[int, Any]:
         """Return the reference's status and body. The events of an open watch are compared when it is closed."""
         try:
-            path, headers, body = filled([exchange.path, exchange.headers, exchange.body], self._answers)
-        except NothingThere as problem:
+            path, headers, body = resolve_references([exchange.path, exchange.headers, exchange.body], self._answers)
+        except UnresolvedReference as problem:
             raise CannotBeJudged(str(problem)) from None
         if body in (UNSET, None):
             data = b""
@@ -143,23 +145,23 @@ class ApiChecker(ComparingChecker):
         request = Request.to(exchange.method, path, {"Accept": JSON} | headers, data)
         if is_yaml(request.headers.get("content-type", JSON)):
             with suppress(NotYaml):  # the server rejects it
-                request = request._replace(body=as_json(data))
+                request = request._replace(body=convert_to_json(data))
         response = self._server.handle(request, Webhooks.UNREACHABLE)
         if response.code == 404 and exchange.code not in (404, 405) and not self._server.api.serves(request.path):
             raise CannotBeJudged(f"path: expected a resource that the reference serves, got {request.path}")
         if exchange.method == "HEAD":
             return response.code, None
         if response.code >= 400 and isinstance(body, dict):
-            return response.code, _with_any_suffix(response.body, exchange.answer, body)
+            return response.code, _adopt_generated_name(response.body, exchange.answer, body)
         if not isinstance(response.body, Watch):
-            return response.code, self._in_any_version(request, response.body, exchange.answer)
-        watch = OpenWatch(response.body, self._version(request))
+            return response.code, self._align_list_version(request, response.body, exchange.answer)
+        watch = OpenWatch(response.body, self._find_allowed_versions(request))
         if exchange.open_:
             self._watches[exchange.open_] = watch
             return response.code, None
-        return response.code, watch.events(self._clock())
+        return response.code, watch.take_events(self._clock())
 
-    def _in_any_version(self, request: Request, body: Any, recorded: Any) -> Any:
+    def _align_list_version(self, request: Request, body: Any, recorded: Any) -> Any:
         """Adapt a list of the reference to the version of the recorded list, as far as the request allows.
 
         A list that need only be "not older than" a version may be stale, or carry a later version than its last change.
@@ -167,11 +169,11 @@ class ApiChecker(ComparingChecker):
         target = self._server.api.directory.target(request.path)
         if target is None or target.name or "metadata" not in body or body["kind"] == "Status":
             return body
-        version = self._version(request)
+        version = self._find_allowed_versions(request)
         if version is None or is_exact(list_options(request.query, target.kind.strategy)):
             return body
         wanted = int(request.query["resourceVersion"])
-        recorded_version = self._comparison.newest(str(at(recorded, "metadata", "resourceVersion")))
+        recorded_version = self._comparison.find_latest_version(str(at(recorded, "metadata", "resourceVersion")))
         if max(wanted, 1) <= recorded_version < version.least:
             # The recorded list is stale, but not older than requested. Read that same state from the reference.
             limit = request.query.get("limit", "0") if wanted else "0"
@@ -181,7 +183,7 @@ class ApiChecker(ComparingChecker):
                 return response.body
         return body | {"metadata": body["metadata"] | {"resourceVersion": version}}
 
-    def _version(self, request: Request) -> VersionBetween | None:
+    def _find_allowed_versions(self, request: Request) -> VersionBetween | None:
         """Return the versions that a current list may carry. A real watch cache does not always know the latest revision."""
         wanted = request.query.get("resourceVersion")
         target = self._server.api.directory.target(request.path)
@@ -190,13 +192,13 @@ class ApiChecker(ComparingChecker):
         changed_at = self._server.api.caches.of(target.key).changed_at
         return VersionBetween.of(max(changed_at, int(wanted)), self._server.store.store.revision)
 
-    def _closed(self, name: str) -> tuple[int, Any]:
+    def _close_watch(self, name: str) -> tuple[int, Any]:
         if name not in self._watches:
             raise CannotBeJudged(f"close: expected an open watch, got {name!r}")
-        return 200, self._watches.pop(name).events(self._clock())
+        return 200, self._watches.pop(name).take_events(self._clock())
 
 
-def _with_any_suffix(status: Any, recorded: Any, sent: dict[str, Any]) -> Any:
+def _adopt_generated_name(status: Any, recorded: Any, sent: dict[str, Any]) -> Any:
     """Return the Status of a rejected object with the recorded name, if both servers have generated its name."""
     match sent, status, recorded:
         case {"metadata": {"generateName": str(prefix)}}, {"details": {"name": str(own)}}, {"details": {"name": str(seen)}}:
@@ -206,9 +208,9 @@ def _with_any_suffix(status: Any, recorded: Any, sent: dict[str, Any]) -> Any:
     return status
 
 
-def _normal_form(recorded: Any) -> Any:
+def _normalize_recorded(recorded: Any) -> Any:
     """Normalize a recorded response again, since users may edit recordings. A malformed one is returned unchanged."""
     try:
-        return normal_form(recorded)
+        return normalize_response(recorded)
     except (AttributeError, LookupError, TypeError, ValueError):
         return recorded

@@ -15,11 +15,11 @@ BASE64 = "base64"
 """The only field of the value that stands for a body which is no text, such as protobuf."""
 
 
-def shown_body(body: bytes) -> Any:
-    """Return the first of JSON value, text and base64 from which `sent_body` restores the same bytes."""
+def encode_trace_body(body: bytes) -> Any:
+    """Return the first of JSON value, text and base64 from which `decode_trace_body` restores the same bytes."""
     try:
         value = msgspec.json.decode(body)
-        if sent_body(value) == body:
+        if decode_trace_body(value) == body:
             return value
     except ValueError:
         pass
@@ -27,7 +27,7 @@ def shown_body(body: bytes) -> Any:
     return text if text.encode() == body else {BASE64: b64encode(body).decode()}
 
 
-def sent_body(stored: Any) -> bytes:
+def decode_trace_body(stored: Any) -> bytes:
     """Return the bytes of a body that is stored in a trace. Raises ValueError."""
     if isinstance(stored, dict) and stored.keys() == {BASE64}:
         return b64decode(str(stored[BASE64]), validate=True)

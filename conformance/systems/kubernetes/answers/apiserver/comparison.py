@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.metadata import GENERATED
 
-CHOSEN = re.compile(r"<(uid|suffix|ip|port) (\d+)>")
+CHOICE_PLACEHOLDER = re.compile(r"<(uid|suffix|ip|port) (\d+)>")
 PATTERNS = {
     "uid": r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})",
     "suffix": f"([{GENERATED}]{{5}})",
@@ -45,7 +45,7 @@ class Described(str):
 MISSING = Described("nothing")
 
 
-def shown(value: Any) -> str:
+def format_compared_value(value: Any) -> str:
     """Format one side of a difference for a message."""
     return str(value) if isinstance(value, Described) else json.dumps(value)
 
@@ -76,17 +76,17 @@ class Comparison:
         Version n has position 2n as the version of an object, and 2n + 1 as that of a list, which lies between two objects.
         """
 
-    def difference(self, expected: Any, recorded: Any, field: str = "") -> Difference | None:
+    def find_difference(self, expected: Any, recorded: Any, field: str = "") -> Difference | None:
         """Return the first difference between a response of the reference and the recorded one, both in normal form."""
         if isinstance(expected, dict) and isinstance(recorded, dict):
             for name in sorted(expected.keys() | recorded.keys()):
                 inner = f"{field}.{name}" if field else name
-                if found := self.difference(expected.get(name, MISSING), recorded.get(name, MISSING), inner):
+                if found := self.find_difference(expected.get(name, MISSING), recorded.get(name, MISSING), inner):
                     return found
             return None
         if isinstance(expected, list) and isinstance(recorded, list):
             for number, pair in enumerate(zip_longest(expected, recorded, fillvalue=MISSING)):
-                if found := self.difference(*pair, f"{field}[{number}]"):
+                if found := self.find_difference(*pair, f"{field}[{number}]"):
                     return found
             return None
         if type(expected) is type(recorded) and expected == recorded:
@@ -103,7 +103,7 @@ class Comparison:
                 return None
         return Difference(field, expected, recorded)
 
-    def newest(self, recorded: str) -> int:
+    def find_latest_version(self, recorded: str) -> int:
         """Return the latest version of the reference that may correspond to that of a recorded list, or 0 if unknown."""
         version = VERSION.fullmatch(recorded)
         if version is None:
@@ -113,10 +113,10 @@ class Comparison:
 
     def _is_same_choice(self, expected: str, recorded: str) -> bool:
         """Whether the reference's text matches the recorded one, whose placeholders act as variables of a pattern."""
-        placeholders = CHOSEN.findall(recorded)
+        placeholders = CHOICE_PLACEHOLDER.findall(recorded)
         if not placeholders:
             return False
-        literals = CHOSEN.split(recorded)[::3]
+        literals = CHOICE_PLACEHOLDER.split(recorded)[::3]
         pattern = re.escape(literals[0])
         for (sort, _), literal in zip(placeholders, literals[1:], strict=True):
             pattern += PATTERNS[sort] + re.escape(literal)
@@ -124,10 +124,11 @@ class Comparison:
         if found is None:
             return False
         return all(
-            self._corresponds(sort, choice, number) for (sort, number), choice in zip(placeholders, found.groups(), strict=True)
+            self._bind_placeholder(sort, choice, number)
+            for (sort, number), choice in zip(placeholders, found.groups(), strict=True)
         )
 
-    def _corresponds(self, sort: str, choice: str, number: str) -> bool:
+    def _bind_placeholder(self, sort: str, choice: str, number: str) -> bool:
         """Bind a placeholder to a value of the reference. Return False if either is already bound otherwise."""
         return (
             self._numbers.setdefault((sort, choice), number) == number

@@ -14,7 +14,7 @@ import msgspec
 
 from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.run import run_format
+from kubeproof.conformance.run.run import make_run_format
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.impl.release import MIXED, Release
 
@@ -28,21 +28,21 @@ class _Header(msgspec.Struct):
     kubernetes: Any = None
 
 
-def _header(line: bytes) -> _Header:
+def _parse_header(line: bytes) -> _Header:
     try:
         return msgspec.json.decode(line, type=_Header)
     except (ValueError, RecursionError):
         return _Header()
 
 
-def is_of(component: str) -> Callable[[bytes], bool]:
+def make_header_matcher(component: str) -> Callable[[bytes], bool]:
     """Return a predicate that recognises the first line of a component's recordings."""
-    return lambda line: (header := _header(line)).format == NAME and header.of == component
+    return lambda line: (header := _parse_header(line)).format == NAME and header.of == component
 
 
-def remark(line: bytes, release: Release = MIXED) -> str:
+def describe_version_mismatch(line: bytes, release: Release = MIXED) -> str:
     """Return a note if the recording is of another Kubernetes version, whose fields and defaults may differ legitimately."""
-    recorded = str(_header(line).kubernetes or "")
+    recorded = str(_parse_header(line).kubernetes or "")
     minor = f"v{release.api}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
@@ -71,7 +71,7 @@ def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: 
 
 
 FORMATS = (
-    run_format("apiserver", _open_run)._replace(takes_cache_lag=True),
-    Format(NAME, is_of("storage"), _open_storage, BEGINS),
-    Format(NAME, is_of("api"), _open_api, BEGINS, remark=remark, takes_release=True),
+    make_run_format("apiserver", _open_run)._replace(takes_cache_lag=True),
+    Format(NAME, make_header_matcher("storage"), _open_storage, BEGINS),
+    Format(NAME, make_header_matcher("api"), _open_api, BEGINS, remark=describe_version_mismatch, takes_release=True),
 )

@@ -27,11 +27,11 @@ BUILT_IN = ("/api/", *{f"/apis/{kind.group}/" for kind in KINDS if kind.group})
 class ComparisonWithOmissions(Comparison):
     """Accepts any text where the Run has omitted one."""
 
-    def difference(self, expected: Any, recorded: Any, field: str = "") -> Difference | None:
+    def find_difference(self, expected: Any, recorded: Any, field: str = "") -> Difference | None:
         """Return the first difference between a response of the reference and the recorded one."""
         if recorded == OMITTED and isinstance(expected, str):
             return None
-        return super().difference(expected, recorded, field)
+        return super().find_difference(expected, recorded, field)
 
 
 class HiddenValues:

@@ -12,7 +12,7 @@ from typing import Any, Generic, Literal, TypeVar
 from msgspec import Struct
 
 from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.ndjson import LineDecoder, first_line
+from kubeproof.conformance.run.ndjson import LineDecoder, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -30,7 +30,7 @@ class LineReader(Generic[AnyHeader]):
     """Decodes the lines after the header into objects of a given type."""
 
     def __init__(self, path: str, blocks: Iterator[bytes], type_: type, header: type[AnyHeader]) -> None:
-        number, line, self._blocks = first_line(blocks)
+        number, line, self._blocks = split_first_line(blocks)
         found = LineDecoder[AnyHeader](path, header).decode_line(line, number)
         assert found is not None
         self._path = path

@@ -40,23 +40,23 @@ PARTS = {"Table": {"rows"}, "APIGroupList": {"groups"}, "APIResourceList": {"res
 STREAMS = {"log", "exec", "attach", "portforward", "proxy"}
 
 
-def normal_form(value: Any) -> Any:
+def normalize_response(value: Any) -> Any:
     """Return the normal form of a response, or of a part of one."""
     if isinstance(value, dict):
-        return _object(value)
+        return _normalize_object(value)
     if isinstance(value, list):
-        return [normal_form(item) for item in value if not _is_plain_bookmark(item)]
-    return _text(value) if isinstance(value, str) else value
+        return [normalize_response(item) for item in value if not _is_plain_bookmark(item)]
+    return _mask_server_time(value) if isinstance(value, str) else value
 
 
-def _text(text: str) -> str:
+def _mask_server_time(text: str) -> str:
     time = TIME.fullmatch(text)
     if time is None or int(time[1]) < FIRST_YEAR:
         return text
     return "<microtime>" if time[2] else "<time>"
 
 
-def _meta_kind(value: Object) -> str:
+def _get_meta_kind(value: Object) -> str:
     """Return the kind of an object that the API server itself generates, such as Status or Table, and "" for others.
 
     The field `kind` alone does not tell: custom kinds may have the same names, and schemas a property `kind`.
@@ -67,8 +67,8 @@ def _meta_kind(value: Object) -> str:
     return kind if is_own and isinstance(kind, str) and value.keys() >= PARTS.get(kind, set()) else ""
 
 
-def _object(value: Object) -> Object:
-    kind = _meta_kind(value)
+def _normalize_object(value: Object) -> Object:
+    kind = _get_meta_kind(value)
     if kind in _DISCOVERY:
         value = _DISCOVERY[kind](value)
     omitted = {"managedFields"}
@@ -76,14 +76,14 @@ def _object(value: Object) -> Object:
         omitted.add("message")
     if "gitVersion" in value:
         omitted |= BUILD
-    normal = {name: _field(name, child) for name, child in value.items() if name not in omitted}
+    normal = {name: _normalize_field(name, child) for name, child in value.items() if name not in omitted}
     if kind == "Table":
         for row in normal.get("rows") or ():
             row["cells"] = [AGE.sub("<age>", cell) if isinstance(cell, str) else cell for cell in row["cells"]]
     return normal
 
 
-def _field(name: str, value: Any) -> Any:
+def _normalize_field(name: str, value: Any) -> Any:
     if name == "causes" and _are_objects(value):
         causes = {(str(cause.get("field", "")), str(cause.get("reason", ""))) for cause in value}
         return [{"field": field, "reason": reason} for field, reason in sorted(causes)]
@@ -92,11 +92,11 @@ def _field(name: str, value: Any) -> Any:
     if name == "columnDefinitions" and _are_objects(value):
         return [{field: content for field, content in column.items() if field != "description"} for column in value]
     if name == "metadata" and isinstance(value, dict) and value.get("continue"):
-        return normal_form(value | {"continue": "<continue>"})
+        return normalize_response(value | {"continue": "<continue>"})
     # A field `token` is masked only if it has the three parts of a JWT.
     if name in HIDDEN and isinstance(value, str) and (name != "token" or value.count(".") == 2):
         return HIDDEN[name]
-    return normal_form(value)
+    return normalize_response(value)
 
 
 def _are_objects(value: Any) -> bool:
@@ -114,11 +114,11 @@ def _is_plain_bookmark(value: Any) -> bool:
 # ---- discovery: other groups and kinds differ from server to server
 
 
-def _groups(value: Object) -> Object:
+def _filter_groups(value: Object) -> Object:
     return value | {"groups": [group for group in value["groups"] if group["name"] in GROUPS]}
 
 
-def _resources(value: Object) -> Object:
+def _filter_resources(value: Object) -> Object:
     known = {entry["name"] for entry in value["resources"] if entry["kind"] in KINDS and "/" not in entry["name"]}
 
     def is_compared(resource: Object) -> bool:
@@ -128,24 +128,28 @@ def _resources(value: Object) -> Object:
     return value | {"resources": [entry for entry in value["resources"] if is_compared(entry)]}
 
 
-def _aggregated(value: Object) -> Object:
+def _filter_aggregated_discovery(value: Object) -> Object:
     groups = [group for group in value["items"] if group["metadata"].get("name", "") in GROUPS]
-    return value | {"items": [group | {"versions": [*map(_version, group["versions"])]} for group in groups]}
+    return value | {"items": [group | {"versions": [*map(_filter_group_version, group["versions"])]} for group in groups]}
 
 
-def _version(value: Object) -> Object:
-    return value | {"resources": [*map(_resource, _of_known_kinds(value["resources"]))]}
+def _filter_group_version(value: Object) -> Object:
+    return value | {"resources": [*map(_filter_subresources, _keep_known_kinds(value["resources"]))]}
 
 
-def _resource(value: Object) -> Object:
+def _filter_subresources(value: Object) -> Object:
     if "subresources" not in value:
         return value
-    subresources = [entry for entry in _of_known_kinds(value["subresources"]) if entry["subresource"] not in STREAMS]
+    subresources = [entry for entry in _keep_known_kinds(value["subresources"]) if entry["subresource"] not in STREAMS]
     return value | {"subresources": subresources}
 
 
-def _of_known_kinds(resources: Iterable[Object]) -> list[Object]:
+def _keep_known_kinds(resources: Iterable[Object]) -> list[Object]:
     return [resource for resource in resources if resource["responseKind"]["kind"] in KINDS]
 
 
-_DISCOVERY = {"APIGroupList": _groups, "APIResourceList": _resources, "APIGroupDiscoveryList": _aggregated}
+_DISCOVERY = {
+    "APIGroupList": _filter_groups,
+    "APIResourceList": _filter_resources,
+    "APIGroupDiscoveryList": _filter_aggregated_discovery,
+}

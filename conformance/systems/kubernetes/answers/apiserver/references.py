@@ -14,24 +14,24 @@ from typing import Any
 REFERENCE = re.compile(r"\{\{(\d+):([^{}]*)\}\}")
 
 
-class NothingThere(Exception):
+class UnresolvedReference(Exception):
     """A response lacks the field that a request refers to."""
 
 
-def filled(value: Any, responses: Mapping[int, Any]) -> Any:
-    """Return a request, or a part of one, with all references replaced by their values. Raises NothingThere."""
+def resolve_references(value: Any, responses: Mapping[int, Any]) -> Any:
+    """Return a request, or a part of one, with all references replaced by their values. Raises UnresolvedReference."""
     if isinstance(value, dict):
-        return {filled(name, responses): filled(child, responses) for name, child in value.items()}
+        return {resolve_references(name, responses): resolve_references(child, responses) for name, child in value.items()}
     if isinstance(value, list):
-        return [filled(child, responses) for child in value]
-    return REFERENCE.sub(lambda found: _referred(found, responses), value) if isinstance(value, str) else value
+        return [resolve_references(child, responses) for child in value]
+    return REFERENCE.sub(lambda found: _look_up(found, responses), value) if isinstance(value, str) else value
 
 
-def _referred(reference: re.Match[str], responses: Mapping[int, Any]) -> str:
+def _look_up(reference: re.Match[str], responses: Mapping[int, Any]) -> str:
     found: Any = responses.get(int(reference[1]))
     try:
         for step in reference[2].split("/"):
             found = found[int(step)] if isinstance(found, list) else found[step]
     except (LookupError, TypeError, ValueError):
-        raise NothingThere(f"{reference[0]}: the response to request {reference[1]} has no {reference[2]}") from None
+        raise UnresolvedReference(f"{reference[0]}: the response to request {reference[1]} has no {reference[2]}") from None
     return found if isinstance(found, str) else json.dumps(found)

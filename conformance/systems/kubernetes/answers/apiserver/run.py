@@ -23,7 +23,7 @@ from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.hidden_values import ComparisonWithOmissions, HiddenValues
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import (
@@ -36,13 +36,13 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
     WebhookRequest,
     WebhookResponse,
 )
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, ResponseMismatch
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.host.server import OWN, ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.confidential import NEEDS_VALUES
-from kubeproof.conformance.systems.kubernetes.objects.fields import seconds
+from kubeproof.conformance.systems.kubernetes.objects.fields import parse_epoch_seconds
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, all_rules, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, load_all_rules, select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
 from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES
 from kubeproof.impl.apiserver import messages, storage
@@ -117,7 +117,7 @@ class RunChecker(ComparingChecker):
         self._is_of_earlier_release = not options.admin_token_sha256
         access = Access(options.authorization, options.admin_token_sha256)
         self._lag_s = lag_s
-        self._monitor = Monitor(Checker(rules_with(BODIES)), History(skew_s=SKEW_S))
+        self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S))
         self.release = options.release or MIXED
         settings = Settings(release=self.release)
         self._server = ReportingServer(
@@ -143,14 +143,14 @@ class RunChecker(ComparingChecker):
         """Return the checked properties. Rules count only if a response has confirmed that the writes were the recorded ones."""
         compared = super().judged()
         rules = sorted(self._monitor.checked - self._monitor.unchecked.keys()) if compared else []
-        return *compared, *[all_rules()[id_] for id_ in rules]
+        return *compared, *[load_all_rules()[id_] for id_ in rules]
 
     def not_judged(self) -> dict[str, str]:
         """Return why the other properties were not checked."""
         return super().not_judged() | self._monitor.unchecked
 
     def take(self, line: int, event: Event) -> None:
-        """Check an event. Raises OtherAnswer, BrokenRule, CannotBeJudged, or LimitReached if it needs a hidden value."""
+        """Check an event. Raises ResponseMismatch, BrokenRule, CannotBeJudged, or LimitReached if it needs a hidden value."""
         match event:
             case Request():
                 self._send(line, event)
@@ -180,7 +180,7 @@ class RunChecker(ComparingChecker):
         history = self._monitor.history
         self._time = sent.time
         try:
-            history.now = seconds(sent.time)
+            history.now = parse_epoch_seconds(sent.time)
         except ValueError:
             raise CannotBeJudged(f"args.time: expected a time such as 2026-01-31T12:00:00Z, got {sent.time!r}") from None
         if self._waiting:
@@ -188,7 +188,7 @@ class RunChecker(ComparingChecker):
         elif history.now > self._resumed + self._lag_s:
             history.forget_until(history.now - self._lag_s - 1)
         try:
-            body = b"" if sent.body is UNSET else sent_body(sent.body)
+            body = b"" if sent.body is UNSET else decode_trace_body(sent.body)
         except ValueError as error:
             raise CannotBeJudged(f"args.body: {error}") from None
         self._names[sent.number] = f"request {sent.number}: {sent.method} {sent.path}"
@@ -196,9 +196,9 @@ class RunChecker(ComparingChecker):
         self._requests[sent.number] = line, request
         self._hidden.note_request(request)
         context = self._server.context(Webhooks.SKIPPED if sent.skips_webhooks else Webhooks.CALLED)
-        self._go_on(sent.number, self._server.api.handle(request, context))
+        self._resume(sent.number, self._server.api.handle(request, context))
 
-    def _go_on(self, number: int, operation: storage.Operation[Any], results: list[Result] | None = None) -> None:
+    def _resume(self, number: int, operation: storage.Operation[Any], results: list[Result] | None = None) -> None:
         """Run a request, or the conversion for a watch, until it is finished or calls webhooks again."""
         _, request = self._requests.get(number, (0, OWN))
         outcome = self._server.run_for(request, until_calls(operation, results))
@@ -216,7 +216,7 @@ class RunChecker(ComparingChecker):
             raise CannotBeJudged(f"args.number: expected that of an earlier request, got {recorded.number}")
         watch = self._watches.get(recorded.number)
         if recorded.number not in self._waiting and isinstance(watch, ConvertedWatch) and watch.is_behind:
-            self._go_on(recorded.number, watch.catch_up())
+            self._resume(recorded.number, watch.catch_up())
         waiting = self._waiting.get(recorded.number)
         if waiting is None or len(waiting.seen) == len(waiting.calls):
             codes = (self._responses[recorded.number].code,) if recorded.number in self._responses else ()
@@ -236,7 +236,7 @@ class RunChecker(ComparingChecker):
         waiting.results.append(Result(recorded.outcome, recorded.text, recorded.code))
         if len(waiting.results) == len(waiting.calls):
             del self._waiting[recorded.number]
-            self._go_on(recorded.number, waiting.operation, waiting.results)
+            self._resume(recorded.number, waiting.operation, waiting.results)
 
     def _compare_response(self, line: int, event: Response) -> None:
         recorded = event.args
@@ -255,8 +255,8 @@ class RunChecker(ComparingChecker):
             expected_body = expected.body
             recorded_body = recorded.body
             if self._is_of_earlier_release and DISCOVERY.search(self._names[recorded.number]):
-                expected_body = _without_completed(expected_body)
-                recorded_body = _without_completed(recorded_body)
+                expected_body = _drop_completed_groups(expected_body)
+                recorded_body = _drop_completed_groups(recorded_body)
             self._compare(line, recorded.number, expected_body, recorded_body, codes=codes)
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
@@ -278,24 +278,26 @@ class RunChecker(ComparingChecker):
         if expected == recorded:
             return
         comparison = ComparisonWithOmissions() if self._hides_values else Comparison()
-        if difference := comparison.difference(expected, recorded, "answer"):
+        if difference := comparison.find_difference(expected, recorded, "answer"):
             raise self._reject(line, number, difference, codes)
 
-    def _reject(self, line: int, number: int, difference: Difference, codes: tuple[int, ...] = ()) -> OtherAnswer | LimitReached:
+    def _reject(
+        self, line: int, number: int, difference: Difference, codes: tuple[int, ...] = ()
+    ) -> ResponseMismatch | LimitReached:
         """Return the violation, unless the difference may come from a placeholder."""
         _, request = self._requests.get(number, (0, WATCH))
         if self._hides_values and self._hidden.may_explain(request, codes, difference):
             return LimitReached(f"line {line}: {shortened(self._names[number])}: the response {NEEDS_VALUES}")
-        return OtherAnswer(line, self._names[number], difference)
+        return ResponseMismatch(line, self._names[number], difference)
 
 
-def _without_completed(document: Any) -> Any:
+def _drop_completed_groups(document: Any) -> Any:
     """Return a discovery document without the resources of the groups in COMPLETED."""
     match document:
         case {"kind": "APIResourceList", "groupVersion": str(version)} if version.partition("/")[0] in COMPLETED:
             return document | {"resources": []}
         case {"kind": "APIGroupDiscoveryList", "items": list(groups)}:
-            return document | {"items": [*map(_without_completed, groups)]}
+            return document | {"items": [*map(_drop_completed_groups, groups)]}
         case {"metadata": {"name": str(name)}, "versions": _} if name in COMPLETED:
             return document | {"versions": []}
     return document

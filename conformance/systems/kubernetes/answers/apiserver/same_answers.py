@@ -1,8 +1,8 @@
 """The property `same_answers` (every recorded response of an API server is one that the reference may give) and its violation.
 
-The three checkers in this package raise `OtherAnswer` at the first response that differs. It names the request and the field.
-If the checker knows which earlier requests make the response impossible, they are attached as a minimal counterexample, in the
-same form as for a history that is not linearizable.
+The three checkers in this package raise `ResponseMismatch` at the first response that differs. It names the request and the
+field. If the checker knows which earlier requests make the response impossible, they are attached as a minimal
+counterexample, in the same form as for a history that is not linearizable.
 """
 
 from __future__ import annotations
@@ -18,20 +18,22 @@ from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 SAME_ANSWERS = Agreement("same_answers", "Every response is one that the reference may give.")
 
 
-class Asked(NamedTuple):
+class RecordedRequest(NamedTuple):
     """A request of a recording."""
 
     line: int
     request: str
 
 
-class OtherAnswer(Mismatch):
+class ResponseMismatch(Mismatch):
     """A response that differs from the reference's. `excluded_by` are the earlier requests that rule it out, if known."""
 
-    def __init__(self, line: int, request: str, difference: Difference, excluded_by: Sequence[Asked] | None = None) -> None:
+    def __init__(
+        self, line: int, request: str, difference: Difference, excluded_by: Sequence[RecordedRequest] | None = None
+    ) -> None:
         field, expected, seen = difference
         super().__init__(SAME_ANSWERS, line, (request, field), CheckDetails(request=request, field=field), expected, seen)
-        self._asked = Asked(line, request)
+        self._asked = RecordedRequest(line, request)
         self._excluded_by = excluded_by
 
     def details(self, path: str) -> CheckDetails:
@@ -40,11 +42,11 @@ class OtherAnswer(Mismatch):
         if self._excluded_by is not None:
             earlier = [Evidence(path, line, request) for line, request in self._excluded_by]
             details.evidence = [*(details.evidence or ()), *earlier]
-            details.core = [_in_order(step) for step in (*self._excluded_by, self._asked)]
+            details.core = [_to_client_operation(step) for step in (*self._excluded_by, self._asked)]
         return details
 
 
-def _in_order(asked: Asked) -> ClientOperation:
+def _to_client_operation(asked: RecordedRequest) -> ClientOperation:
     """Convert a request to an operation of a client history. Requests were sequential, so line numbers serve as times."""
     line, request = asked
     return ClientOperation("client", request, call=2 * line, end=2 * line + 1, line=line)

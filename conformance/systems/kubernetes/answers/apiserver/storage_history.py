@@ -27,7 +27,7 @@ class StorageModel(Model):
 
     def step(self, state: Any, request: Any, answer: Any) -> Any:
         through = answer.get("through", 0) if answer is not UNKNOWN and _read(request).op == "Watch" else 0
-        correct, has_written = _right(state, request, through)
+        correct, has_written = _compute_correct_responses(state, request, through)
         if answer is not UNKNOWN and answer not in correct:
             return REJECTED
         return (*state, request) if has_written else state
@@ -40,7 +40,7 @@ class StorageModel(Model):
         return f"{read.op} {read.key} -> {answer}"
 
 
-def request_of(fields: Mapping[str, Any]) -> str:
+def encode_storage_request(fields: Mapping[str, Any]) -> str:
     """Encode a recorded request as canonical JSON text, which is how the model takes it."""
     return msgspec.json.encode(fields, order="sorted").decode()
 
@@ -51,11 +51,11 @@ def _read(request: str) -> StepRequest:
 
 
 @lru_cache(maxsize=100_000)
-def _right(state: tuple[str, ...], request: str, through: int) -> tuple[Sequence[Mapping[str, Any]], bool]:
+def _compute_correct_responses(state: tuple[str, ...], request: str, through: int) -> tuple[Sequence[Mapping[str, Any]], bool]:
     """Return the correct responses to a request after these writes, and whether it writes. A search repeats such calls."""
     checker = StorageChecker()
     for write in state:
-        checker.right(_read(write), {})
+        checker.compute_correct_responses(_read(write), {})
     before = checker.revision
-    correct, _ = checker.right(_read(request), {"through": through})
+    correct, _ = checker.compute_correct_responses(_read(request), {"through": through})
     return correct, checker.revision != before

@@ -22,18 +22,18 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import differences, new_cloud
-from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names, UnknownUid
+from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import create_cloud, find_cloud_differences
+from kubeproof.conformance.systems.kubernetes.answers.controllers.names import ClusterObject, Names, UnknownUid
 from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import BINDER
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, ControllersHeader, Object, Step
-from kubeproof.conformance.systems.kubernetes.answers.controllers.steps import User, resource_of
+from kubeproof.conformance.systems.kubernetes.answers.controllers.steps import User, make_resource
 from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import (
     NUMBER,
     Change,
-    made,
-    out_of_order,
-    recorded,
-    varying,
+    collect_recorded_changes,
+    collect_reference_changes,
+    find_misordered_change,
+    parse_varying_change,
 )
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.host.driver import Unrest
@@ -67,9 +67,9 @@ QUIET_S = 2.25
 """A step ends after so long without a change. That covers a batch of the Job controller, but no deadline of a later step."""
 LONGEST_S = 30.0
 """The time within which a cluster must converge, unless the recording says how long it took."""
-ONLY_THERE = ("kube-root-ca.crt", "default")
+DEFAULT_OBJECTS = ("kube-root-ca.crt", "default")
 """Objects of every namespace, which are listed only in recordings about them."""
-ABOUT_THEM = ("serviceaccount", "namespace")
+CONTROLLERS_OF_DEFAULT_OBJECTS = ("serviceaccount", "namespace")
 SAME_AT_REST = Agreement("same_at_rest", "After each step the cluster converges to the same state.")
 
 
@@ -92,16 +92,16 @@ class ControllersChecker(ComparingChecker):
         self._names = Names()
         self._roles = {*map(uid, self._list("ClusterRole"))}
         """The UIDs of the built-in ClusterRoles, which recordings omit."""
-        self._user = User(self._cluster, self._names, header.namespaces[0], new_cloud(NODES) if header.cloud else None)
+        self._user = User(self._cluster, self._names, header.namespaces[0], create_cloud(NODES) if header.cloud else None)
         for namespace in header.namespaces:
             self._cluster.send(create(NAMESPACES.path(""), {"metadata": {"name": namespace}}))
-        self._cluster.start("kube-controller-manager", partial(_controller_manager, release))
+        self._cluster.start("kube-controller-manager", partial(_start_controller_manager, release))
         self._cluster.start("scheduler", BINDER)
         if self._user.cloud:
-            self._cluster.start(USER_AGENT, partial(_cloud_controller_manager, self._user.cloud))
+            self._cluster.start(USER_AGENT, partial(_start_cloud_controller_manager, self._user.cloud))
         self._user.register_all(NODES)
-        self._cluster.rest(0, LONGEST_S)
-        self._names.rest(0, self._objects())
+        self._cluster.run_until_quiet(0, LONGEST_S)
+        self._names.canonicalize(0, self._list_recorded_objects())
         self._cluster.writes = []
 
     def take(self, line: int, step: Step) -> None:
@@ -113,18 +113,18 @@ class ControllersChecker(ComparingChecker):
         try:
             rejections = [response for action in step.do if (response := self._user.perform(action)) and response.code >= 400]
             elapsed_s = self._cluster.now - start
-            self._cluster.rest(max(0, (step.seconds or 0) - elapsed_s), (step.seconds or LONGEST_S) + 2, QUIET_S)
+            self._cluster.run_until_quiet(max(0, (step.seconds or 0) - elapsed_s), (step.seconds or LONGEST_S) + 2, QUIET_S)
         except Unrest as problem:
             raise Difference(line, step.number, "", "", "a converged state", Described(str(problem))) from None
         except (KeyError, TypeError, AttributeError) as error:
             raise CannotBeJudged(f"do: expected steps that can be taken: {error!r}") from None
         sent = self._cluster.writes
         self._cluster.writes = []
-        objects = self._objects()
-        state = self._names.rest(step.number, objects)
-        for difference in self._differences(line, step, rejections, state, self._names.whole(objects)):
+        objects = self._list_recorded_objects()
+        state = self._names.canonicalize(step.number, objects)
+        for difference in self._compare_state(line, step, rejections, state, self._names.canonicalize_all_fields(objects)):
             raise difference
-        for difference in self._changes(line, step, sent):
+        for difference in self._compare_changes(line, step, sent):
             raise difference
         self.has_compared |= self._has_facts(step)
         self.events += 1
@@ -136,23 +136,25 @@ class ControllersChecker(ComparingChecker):
             line.at_rest or line.answer or line.write or line.cloud_calls or line.cloud_has for _, line in step.facts
         )
 
-    def _objects(self) -> list[Found]:
+    def _list_recorded_objects(self) -> list[ClusterObject]:
         """Return the reference's objects of the kinds and namespaces that the recording covers."""
-        found = [Found(kind, value) for kind in self._header.kinds for value in self._list(kind)]
+        found = [ClusterObject(kind, value) for kind in self._header.kinds for value in self._list(kind)]
         return [*filter(self._is_listed, found)]
 
     def _list(self, kind: str) -> list[Object]:
-        return items(self._cluster.send(get(resource_of(KINDS_BY_NAME[kind]).everywhere)).body, "items")
+        return items(self._cluster.send(get(make_resource(KINDS_BY_NAME[kind]).everywhere)).body, "items")
 
-    def _is_listed(self, item: Found) -> bool:
+    def _is_listed(self, item: ClusterObject) -> bool:
         if item.kind == "Namespace":
             return item.name in self._header.namespaces
         if item.namespace:
-            is_default = item.name in ONLY_THERE and item.kind in ("ConfigMap", "ServiceAccount")
-            return item.namespace in self._header.namespaces and (not is_default or self._header.controller in ABOUT_THEM)
+            is_default = item.name in DEFAULT_OBJECTS and item.kind in ("ConfigMap", "ServiceAccount")
+            return item.namespace in self._header.namespaces and (
+                not is_default or self._header.controller in CONTROLLERS_OF_DEFAULT_OBJECTS
+            )
         return item.kind != "ClusterRole" or item.uid not in self._roles
 
-    def _differences(
+    def _compare_state(
         self, line: int, step: Step, rejections: list[Response], state: dict[str, Object], whole: dict[str, Object]
     ) -> Iterator[Difference]:
         varies = [entry for fact in step.facts for entry in fact.line.varies]
@@ -162,12 +164,14 @@ class ControllersChecker(ComparingChecker):
         if expected_rejections != recorded_rejections:
             yield Difference(line, step.number, "answer", "", Described(expected_rejections), Described(recorded_rejections))
         if self._user.cloud:
-            yield from _cloud_differences(self._user.cloud, step, varies)
+            yield from _compare_cloud(self._user.cloud, step, varies)
         # These objects existed only in some repetitions on the real cluster.
         unsteady = {NUMBER.sub("~", entry.partition(": only in")[0]) for entry in varies if ": only in" in entry}
         for path, fact in recorded.items():
             if path in state:
-                for field, expected, got in _fields(_completed(state[path], whole[path], fact.line.object_), fact.line.object_):
+                for field, expected, got in _diff_fields(
+                    _add_recorded_fields(state[path], whole[path], fact.line.object_), fact.line.object_
+                ):
                     if not _may_vary(path, field, varies):
                         yield Difference(fact.number, step.number, path, field, expected, got)
             elif NUMBER.sub("~", path) not in unsteady:
@@ -176,33 +180,33 @@ class ControllersChecker(ComparingChecker):
             if NUMBER.sub("~", path) not in unsteady:
                 yield Difference(line, step.number, path, "", Described("this object"), MISSING)
 
-    def _changes(self, line: int, step: Step, sent: Iterable[Write]) -> Iterator[Difference]:
+    def _compare_changes(self, line: int, step: Step, sent: Iterable[Write]) -> Iterator[Difference]:
         """Yield the differences in what controllers have created and deleted, and in which order."""
-        varies = {varying(entry) for fact in step.facts for entry in fact.line.varies}
-        changes = made(sent, self._names)
-        orders = recorded(step.facts)
+        varies = {parse_varying_change(entry) for fact in step.facts for entry in fact.line.varies}
+        changes = collect_reference_changes(sent, self._names)
+        orders = collect_recorded_changes(step.facts)
         expected = Counter(changes)
         got = sum(orders.values(), Counter[Change]())
         for change in sorted({*expected, *got}):
             if expected[change] != got[change] and str(change) not in varies:
                 times = [Described(f"{count[change]} times") for count in (expected, got)]
                 yield Difference(line, step.number, str(change), "", *times)
-        if not varies and (wrong := out_of_order(changes, orders)):
+        if not varies and (wrong := find_misordered_change(changes, orders)):
             yield Difference(line, step.number, "order of changes", "", *[Described(str(side)) for side in wrong])
 
 
-def _completed(form: Any, whole: Any, recorded: Any) -> Any:
+def _add_recorded_fields(form: Any, whole: Any, recorded: Any) -> Any:
     """Extend a normal form by the further fields that the recording has, with their values from the whole object."""
     if not (isinstance(form, dict) and isinstance(whole, dict) and isinstance(recorded, dict)):
         return form
     completed = dict(form)
     for name in recorded.keys() & whole.keys():
         default = {} if isinstance(whole[name], dict) else whole[name]
-        completed[name] = _completed(form.get(name, default), whole[name], recorded[name])
+        completed[name] = _add_recorded_fields(form.get(name, default), whole[name], recorded[name])
     return completed
 
 
-def _fields(expected: Any, got: Any, field: str = "") -> Iterator[tuple[str, Any, Any]]:
+def _diff_fields(expected: Any, got: Any, field: str = "") -> Iterator[tuple[str, Any, Any]]:
     """Yield each field that differs, with both values. A missing map counts as empty, since only some fields may vary."""
     if expected is MISSING and isinstance(got, dict):
         expected = {}
@@ -210,15 +214,15 @@ def _fields(expected: Any, got: Any, field: str = "") -> Iterator[tuple[str, Any
         got = {}
     if isinstance(expected, dict) and isinstance(got, dict):
         for name in sorted({*expected, *got}):
-            yield from _fields(expected.get(name, MISSING), got.get(name, MISSING), f"{field}.{name}" if field else name)
+            yield from _diff_fields(expected.get(name, MISSING), got.get(name, MISSING), f"{field}.{name}" if field else name)
     elif isinstance(expected, list) and isinstance(got, list):
         for number, pair in enumerate(zip_longest(expected, got, fillvalue=MISSING)):
             if any(side is MISSING for side in pair):
                 yield f"{field}[{number}]", *pair
             else:
-                yield from _fields(*pair, f"{field}[{number}]")
+                yield from _diff_fields(*pair, f"{field}[{number}]")
     elif isinstance(expected, UnknownUid) and got != expected:
-        yield from _fields(expected.actual, got, field)
+        yield from _diff_fields(expected.actual, got, field)
     elif expected != got:
         yield field, expected, got
 
@@ -233,19 +237,19 @@ def _may_vary(path: str, field: str, varies: list[str]) -> bool:
     return False
 
 
-def _cloud_differences(cloud: Cloud, step: Step, varies: list[str]) -> Iterator[Difference]:
+def _compare_cloud(cloud: Cloud, step: Step, varies: list[str]) -> Iterator[Difference]:
     """Yield the differences in the calls to the cloud, and in its resources."""
     for number, line in step.facts:
         calls = None if line.cloud_calls is UNSET or "cloud calls" in varies else line.cloud_calls
-        for part, expected, got in differences(cloud, calls, None if line.cloud_has is UNSET else line.cloud_has):
-            for difference in _fields(expected, got):
+        for part, expected, got in find_cloud_differences(cloud, calls, None if line.cloud_has is UNSET else line.cloud_has):
+            for difference in _diff_fields(expected, got):
                 yield Difference(number, step.number, part, *difference)
 
 
-def _cloud_controller_manager(cloud: Cloud, handle: Handle, notify: Any) -> ControllerManager:
+def _start_cloud_controller_manager(cloud: Cloud, handle: Handle, notify: Any) -> ControllerManager:
     options = RECORDED_WITH._replace(node_monitor_period=1)
     return ControllerManager(cloud_controllers(cloud, options), handle, notify, USER_AGENT)
 
 
-def _controller_manager(release: Release, handle: Handle, notify: Any) -> ControllerManager:
+def _start_controller_manager(release: Release, handle: Handle, notify: Any) -> ControllerManager:
     return ControllerManager(controllers(RECORDED_WITH), handle, notify, release=release)

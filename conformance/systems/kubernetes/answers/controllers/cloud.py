@@ -1,8 +1,8 @@
 """The fake cloud provider for replaying recordings of the cloud-controller-manager.
 
 The real controllers were recorded against a fake cloud. This module sets up the reference's simulated cloud in the same way,
-and applies the steps that change its instances, routes or refused calls. After a step, `differences` compares the calls that
-the controllers made, and the resulting routes or load balancers, with the recorded ones.
+and applies the steps that change its instances, routes or refused calls. After a step, `find_cloud_differences` compares the
+calls that the controllers made, and the resulting routes or load balancers, with the recorded ones.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class RecordedCloud(Cloud):
         return super().answer(type(call)(call.node) if isinstance(call, InstanceMetadata) else call, now)
 
 
-def new_cloud(nodes: int) -> Cloud:
+def create_cloud(nodes: int) -> Cloud:
     """Return the initial cloud, with an instance for each node."""
     names = [(number, f"node-{number}") for number in range(1, nodes + 1)]
     instances = (Instance(name, f"demo://{name}", "small", "zone-a", "region-1", f"192.0.2.{number}") for number, name in names)
@@ -34,7 +34,9 @@ def new_cloud(nodes: int) -> Cloud:
 def set_cloud(cloud: Cloud, now: float, given: Object) -> None:
     """Set what a step names: instances, routes, or calls that are refused."""
     if "Instances" in given:
-        cloud.set(now, instances=tuple(_instance(name, fields) for name, fields in sorted((given["Instances"] or {}).items())))
+        cloud.set(
+            now, instances=tuple(_parse_instance(name, fields) for name, fields in sorted((given["Instances"] or {}).items()))
+        )
     if "Routes" in given:
         listed = given["Routes"].values() if isinstance(given["Routes"], dict) else given["Routes"] or ()
         routes = (Route(route["CIDR"], route.get("Node", ""), route.get("Name", "")) for route in listed)
@@ -43,7 +45,7 @@ def set_cloud(cloud: Cloud, now: float, given: Object) -> None:
         cloud.set(now, Behaviour(refused=frozenset(given["Refuse"] or ())))
 
 
-def _instance(name: str, given: Object) -> Instance:
+def _parse_instance(name: str, given: Object) -> Instance:
     return Instance(
         name,
         given.get("ProviderID", ""),
@@ -56,20 +58,20 @@ def _instance(name: str, given: Object) -> Instance:
     )
 
 
-def differences(cloud: Cloud, calls: Any, recorded_resources: Any) -> Iterator[tuple[str, Any, Any]]:
+def find_cloud_differences(cloud: Cloud, calls: Any, recorded_resources: Any) -> Iterator[tuple[str, Any, Any]]:
     """Yield the name, the reference's value and the recorded value of each part of the cloud that differs.
 
     The recorded resources are a list of routes or a mapping of load balancers. Equal calls count once, because the number of
     retries depends on the time that has passed.
     """
-    expected = _distinct([_shown_call(call) for call in cloud.changes])
-    if calls is not None and expected != (recorded_calls := _distinct([_comparable(call) for call in calls])):
+    expected = _deduplicate([_encode_call(call) for call in cloud.changes])
+    if calls is not None and expected != (recorded_calls := _deduplicate([_normalize_call(call) for call in calls])):
         yield "cloud calls", expected, recorded_calls
     resources = cloud.state.resources
     if isinstance(recorded_resources, list):
-        routes = _distinct([{"Name": route.name, "Node": route.node, "CIDR": route.cidr} for route in resources.routes])
-        if routes != _distinct(recorded_resources):
-            yield "routes", routes, _distinct(recorded_resources)
+        routes = _deduplicate([{"Name": route.name, "Node": route.node, "CIDR": route.cidr} for route in resources.routes])
+        if routes != _deduplicate(recorded_resources):
+            yield "routes", routes, _deduplicate(recorded_resources)
     elif recorded_resources is not None:
         balancers = {
             balancer.service: {"Nodes": [*balancer.nodes], "Ports": [*balancer.ports]} for balancer in resources.balancers
@@ -78,20 +80,20 @@ def differences(cloud: Cloud, calls: Any, recorded_resources: Any) -> Iterator[t
             yield "load balancers", balancers, recorded_resources
 
 
-def _distinct(values: list[Object]) -> list[Object]:
+def _deduplicate(values: list[Object]) -> list[Object]:
     """Return the distinct values in a canonical order."""
     texts = {json.dumps(value, sort_keys=True) for value in values}
     return [json.loads(text) for text in sorted(texts)]
 
 
-def _comparable(call: Object) -> Object:
+def _normalize_call(call: Object) -> Object:
     """Drop the irrelevant arguments of a recorded call: UpdateLoadBalancer changes only the nodes."""
     if call["call"] != "UpdateLoadBalancer":
         return call
     return call | {"args": {"Nodes": (call.get("args") or {}).get("Nodes")}}
 
 
-def _shown_call(call: Change) -> Object:
+def _encode_call(call: Change) -> Object:
     """Return a call of the reference in the format of recordings."""
     names = {"cidr": "CIDR", "nodes": "Nodes", "ports": "Ports"}
     fields = {name: getattr(call, name) for name in call.__slots__}

@@ -10,7 +10,12 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import BEGINS, NAME, is_of, remark
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import (
+    BEGINS,
+    NAME,
+    describe_version_mismatch,
+    make_header_matcher,
+)
 from kubeproof.impl.release import MIXED, Release
 
 
@@ -22,4 +27,4 @@ def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release 
     return reader, ControllersChecker(reader.header, release)
 
 
-FORMATS = (Format(NAME, is_of("controllers"), _open, BEGINS, remark=remark, takes_release=True),)
+FORMATS = (Format(NAME, make_header_matcher("controllers"), _open, BEGINS, remark=describe_version_mismatch, takes_release=True),)

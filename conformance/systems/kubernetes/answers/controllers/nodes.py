@@ -49,13 +49,13 @@ class Containers(NamedTuple):
     ready_since: str = ""
 
 
-class Turns:
+class StartSchedule:
     """Spaces out the starts of pods across all nodes."""
 
     def __init__(self) -> None:
         self._next = 0.0
 
-    def wait_s(self, now: float) -> float:
+    def reserve_start(self, now: float) -> float:
         """Reserve the next start, and return the seconds until then."""
         self._next = max(self._next, now) + START_S
         return self._next - now
@@ -64,7 +64,7 @@ class Turns:
 class Machine:
     """A node. Its containers keep running when the kubelet stops."""
 
-    def __init__(self, name: str, number: int, turns: Turns) -> None:
+    def __init__(self, name: str, number: int, turns: StartSchedule) -> None:
         self.name = name
         self.number = number
         self.turns = turns
@@ -74,22 +74,24 @@ class Machine:
         """The UIDs of pods with the image `stays` whose deletion may now finish."""
         self._addresses = count(2)
 
-    def next_address(self) -> str:
+    def allocate_address(self) -> str:
         """Return a new pod IP."""
         return f"10.244.{self.number}.{next(self._addresses)}"
 
-    def kubelet(self, *, is_ready: bool) -> Start:
+    def make_kubelet(self, *, is_ready: bool) -> Start:
         """Return the function that starts this node's kubelet, which reports the given readiness."""
         pods = Watched(PODS, selector=f"fieldSelector=spec.nodeName={self.name}")
         node = Watched(NODES, selector=f"fieldSelector=metadata.name={self.name}")
         controllers = (
             Controller("pods", (pods,), partial(_run_pod, self)),
-            Controller("node", (node._replace(keys=no_keys),), partial(_heartbeat, self.name, is_ready), (Key("", self.name),)),
+            Controller(
+                "node", (node._replace(keys=no_keys),), partial(_send_heartbeat, self.name, is_ready), (Key("", self.name),)
+            ),
         )
         return partial(ControllerManager, controllers, user_agent=f"kubelet/{self.name}")
 
 
-def reported(pod: Object, containers: Containers, address: str, now: float) -> Object:
+def apply_container_status(pod: Object, containers: Containers, address: str, now: float) -> Object:
     """Return the pod with the status that its kubelet reports."""
     has_ended = containers.phase in ENDED
     is_ready = containers.is_ready and containers.phase == "Running"
@@ -134,11 +136,11 @@ def _run_pod(machine: Machine, view: View, start: float | None, key: Key, now: f
         if image == "pending" or pod["status"]["phase"] in ENDED:
             return None
         if start is None:
-            start = now + machine.turns.wait_s(now)
+            start = now + machine.turns.reserve_start(now)
         if now < start:
             return Next(start, start - now)
         containers = machine.containers[uid] = Containers(is_ready=image != "unready")
-    final_state = _end(image, pod)
+    final_state = _find_final_state(image, pod)
     if final_state and containers.phase == "Running" and pod["status"]["phase"] == "Running":
         containers = machine.containers[uid] = final_state
     if (pod["status"]["phase"], has(pod, "Ready")) != containers[:2]:
@@ -146,7 +148,7 @@ def _run_pod(machine: Machine, view: View, start: float | None, key: Key, now: f
     return None
 
 
-def _end(image: str, pod: Object) -> Containers | None:
+def _find_final_state(image: str, pod: Object) -> Containers | None:
     """Return the state in which the containers of an image exit by themselves, or None if they keep running."""
     index = (pod["metadata"].get("annotations") or {}).get("batch.kubernetes.io/job-completion-index")
     if image == "fails" or (image == "fails-1" and index == "1"):
@@ -156,10 +158,10 @@ def _end(image: str, pod: Object) -> Containers | None:
 
 def _report(pod: Object, containers: Containers, machine: Machine, now: float) -> Any:
     path = PODS.path(pod["metadata"]["namespace"], pod["metadata"]["name"])
-    return (yield from sent(replace(f"{path}/status", reported(pod, containers, machine.next_address(), now))))
+    return (yield from sent(replace(f"{path}/status", apply_container_status(pod, containers, machine.allocate_address(), now))))
 
 
-def _heartbeat(name: str, is_ready: bool, view: View, memory: Any, _key: Key, now: float) -> Step:
+def _send_heartbeat(name: str, is_ready: bool, view: View, memory: Any, _key: Key, now: float) -> Step:
     """Renew the node's Lease, and correct its conditions if they are outdated."""
     node = view.get(NODES, Key("", name))
     if node is None:
@@ -174,12 +176,12 @@ def _heartbeat(name: str, is_ready: bool, view: View, memory: Any, _key: Key, no
         yield from sent(replace(path, found.body | {"spec": spec}))
     statuses = {condition["type"]: condition["status"] for condition in node["status"].get("conditions") or ()}
     if statuses.get("Ready") != str(is_ready) or "Unknown" in statuses.values():
-        conditions = (ready(is_ready=is_ready), *HEALTHY)
+        conditions = (make_ready_condition(is_ready=is_ready), *HEALTHY)
         yield from sent(replace(f"{NODES.path('', name)}/status", with_conditions(node, conditions, timestamp(now))))
     return Next(memory, HEARTBEAT_S)
 
 
-def ready(*, is_ready: bool) -> Condition:
+def make_ready_condition(*, is_ready: bool) -> Condition:
     """Return a node's Ready condition, as its kubelet reports it."""
     return Condition("Ready", str(is_ready), "KubeletReady" if is_ready else "KubeletNotReady")
 
@@ -187,7 +189,7 @@ def ready(*, is_ready: bool) -> Condition:
 # ---- the stub scheduler
 
 
-def _unbound(view: View, _change: Change) -> list[Key]:
+def _list_unbound_pods(view: View, _change: Change) -> list[Key]:
     return [Key(pod["metadata"]["namespace"], pod["metadata"]["name"]) for pod in view.select(PODS, by_node, "")]
 
 
@@ -209,5 +211,7 @@ def _bind(view: View, _memory: Any, key: Key, _now: float) -> Step:
 
 
 BINDER: Start = partial(
-    ControllerManager, (Controller("binder", (Watched(PODS), Watched(NODES, _unbound)), _bind),), user_agent="kube-scheduler"
+    ControllerManager,
+    (Controller("binder", (Watched(PODS), Watched(NODES, _list_unbound_pods)), _bind),),
+    user_agent="kube-scheduler",
 )

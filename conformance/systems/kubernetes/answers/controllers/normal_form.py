@@ -16,18 +16,29 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Object
 
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z")
-UNCOUNTED = ("Pod", "EndpointSlice")
+KINDS_WITHOUT_GENERATION = ("Pod", "EndpointSlice")
 """Kinds whose generation is omitted."""
-ANNOTATIONS = ("endpoints.kubernetes.io/last-change-trigger-time", "kubernetes.io/description", "node.alpha.kubernetes.io/ttl")
-POD_CONDITIONS = ("Initialized", "ContainersReady", "PodScheduled", "PodReadyToStartContainers")
+OMITTED_ANNOTATIONS = (
+    "endpoints.kubernetes.io/last-change-trigger-time",
+    "kubernetes.io/description",
+    "node.alpha.kubernetes.io/ttl",
+)
+OMITTED_POD_CONDITIONS = ("Initialized", "ContainersReady", "PodScheduled", "PodReadyToStartContainers")
 DEFAULT_TOLERATION_S = 300
-SERVICE = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "sessionAffinity", "internalTrafficPolicy", "healthCheckNodePort")
+OMITTED_SERVICE_FIELDS = (
+    "clusterIPs",
+    "ipFamilies",
+    "ipFamilyPolicy",
+    "sessionAffinity",
+    "internalTrafficPolicy",
+    "healthCheckNodePort",
+)
 
 
-def normal_form(kind: str, value: Object) -> Object:
+def normalize_object(kind: str, value: Object) -> Object:
     """Return the compared fields of an object. Names and UIDs are still those of this cluster."""
     rest = {name: child for name, child in value.items() if name not in ("apiVersion", "kind", "metadata")}
-    form = {"metadata": _metadata(kind, value["metadata"])} | _FORMS.get(kind, _plain)(rest)
+    form = {"metadata": _normalize_metadata(kind, value["metadata"])} | _FORMS.get(kind, _normalize_other)(rest)
     cleaned: Object = clean(form) or {}
     return cleaned
 
@@ -41,28 +52,28 @@ def clean(value: Any) -> Any:
     return "set" if isinstance(value, str) and TIME.fullmatch(value) else value
 
 
-def _metadata(kind: str, value: Object) -> Object:
+def _normalize_metadata(kind: str, value: Object) -> Object:
     labels = value.get("labels") or {}
     annotations = value.get("annotations") or {}
     owners = [
         {name: content for name, content in owner.items() if name != "apiVersion"} for owner in value.get("ownerReferences") or ()
     ]
     return {
-        "labels": _without(labels, [label for label in labels if kind == "Pod" and label.startswith("topology.kubernetes.io/")]),
-        "annotations": _without(annotations, ANNOTATIONS),
+        "labels": _omit(labels, [label for label in labels if kind == "Pod" and label.startswith("topology.kubernetes.io/")]),
+        "annotations": _omit(annotations, OMITTED_ANNOTATIONS),
         "finalizers": value.get("finalizers"),
         "ownerReferences": owners,
-        "generation": None if kind in UNCOUNTED else value.get("generation"),
+        "generation": None if kind in KINDS_WITHOUT_GENERATION else value.get("generation"),
         "deleting": "deletionTimestamp" in value or None,
         "deletionGracePeriodSeconds": value.get("deletionGracePeriodSeconds"),
     }
 
 
-def _without(value: Object, names: Iterable[str]) -> Object:
+def _omit(value: Object, names: Iterable[str]) -> Object:
     return {name: child for name, child in value.items() if name not in names}
 
 
-def _with_conditions(value: Object) -> Object:
+def _summarize_conditions(value: Object) -> Object:
     """Return the object with its conditions as a map from type to "STATUS REASON"."""
     status = value.get("status") or {}
     conditions = {
@@ -72,27 +83,31 @@ def _with_conditions(value: Object) -> Object:
     return value | {"status": status | {"conditions": conditions}}
 
 
-def _plain(value: Object) -> Object:
-    return _with_conditions(value) if "status" in value else value
+def _normalize_other(value: Object) -> Object:
+    return _summarize_conditions(value) if "status" in value else value
 
 
-def _workload(value: Object) -> Object:
+def _normalize_workload(value: Object) -> Object:
     template = value["spec"]["template"]
     metadata = template.get("metadata") or {}
-    summary = {"labels": metadata.get("labels"), "annotations": metadata.get("annotations"), "images": _images(template["spec"])}
+    summary = {
+        "labels": metadata.get("labels"),
+        "annotations": metadata.get("annotations"),
+        "images": _list_images(template["spec"]),
+    }
     spec = value["spec"] | {"template": summary}
     if spec.get("volumeClaimTemplates"):
         spec["volumeClaimTemplates"] = [claim["metadata"]["name"] for claim in spec["volumeClaimTemplates"]]
-    return _with_conditions(value | {"spec": spec})
+    return _summarize_conditions(value | {"spec": spec})
 
 
-def _images(spec: Object) -> list[str]:
+def _list_images(spec: Object) -> list[str]:
     return [container["image"] for container in spec["containers"]]
 
 
-def _pod(value: Object) -> Object:
+def _normalize_pod(value: Object) -> Object:
     spec = value["spec"]
-    status = _with_conditions(value)["status"]
+    status = _summarize_conditions(value)["status"]
     volumes = [
         volume["persistentVolumeClaim"]["claimName"] for volume in spec.get("volumes") or () if "persistentVolumeClaim" in volume
     ]
@@ -102,7 +117,7 @@ def _pod(value: Object) -> Object:
     return {
         "spec": {name: spec.get(name) for name in ("nodeName", "hostname", "subdomain", "affinity", "activeDeadlineSeconds")}
         | {
-            "images": _images(spec),
+            "images": _list_images(spec),
             "claims": volumes,
             "tolerations": tolerations,
             "env": [variable["name"] for container in spec["containers"] for variable in container.get("env") or ()],
@@ -110,68 +125,68 @@ def _pod(value: Object) -> Object:
         "status": {
             "phase": status.get("phase"),
             "reason": status.get("reason"),
-            "conditions": _without(status["conditions"], POD_CONDITIONS),
+            "conditions": _omit(status["conditions"], OMITTED_POD_CONDITIONS),
         },
     }
 
 
-def _service(value: Object) -> Object:
-    spec = _without(value["spec"], SERVICE)
+def _normalize_service(value: Object) -> Object:
+    spec = _omit(value["spec"], OMITTED_SERVICE_FIELDS)
     if spec.get("clusterIP") not in (None, "", "None"):
         spec["clusterIP"] = "set"
     spec["ports"] = [port | ({"nodePort": "set"} if port.get("nodePort") else {}) for port in spec.get("ports") or ()]
-    return _with_conditions(value | {"spec": spec})
+    return _summarize_conditions(value | {"spec": spec})
 
 
-def _endpoint_slice(value: Object) -> Object:
-    endpoints = [_endpoint(endpoint) for endpoint in value.get("endpoints") or ()]
+def _normalize_endpoint_slice(value: Object) -> Object:
+    endpoints = [_normalize_endpoint(endpoint) for endpoint in value.get("endpoints") or ()]
     ports = [{name: port.get(name) for name in ("name", "port", "protocol", "appProtocol")} for port in value.get("ports") or ()]
     return {"addressType": value["addressType"], "endpoints": endpoints, "ports": ports, "size": len(endpoints)}
 
 
-def _endpoint(value: Object) -> Object:
+def _normalize_endpoint(value: Object) -> Object:
     target = value.get("targetRef")
     kept = {name: value.get(name) for name in ("addresses", "conditions", "nodeName", "zone", "hostname")}
     return kept | {"target": f"{target['kind']}/{target['name']}" if target else None}
 
 
-def _node(value: Object) -> Object:
-    taints = [_without(taint, ("timeAdded",)) for taint in value["spec"].get("taints") or ()]
+def _normalize_node(value: Object) -> Object:
+    taints = [_omit(taint, ("timeAdded",)) for taint in value["spec"].get("taints") or ()]
     taints.sort(key=lambda taint: (taint["key"], taint["effect"]))
-    status = _with_conditions(value)["status"]
+    status = _summarize_conditions(value)["status"]
     kept = {"conditions": status["conditions"], "addresses": status.get("addresses")}
     return {"spec": value["spec"] | {"taints": taints}, "status": kept}
 
 
-def _volume(value: Object) -> Object:
+def _normalize_volume(value: Object) -> Object:
     claim = value["spec"].get("claimRef") or {}
     spec = value["spec"] | {"claimRef": {name: claim.get(name) for name in ("namespace", "name", "uid")}}
-    return {"spec": spec, "status": _without(value["status"], ("lastPhaseTransitionTime",))}
+    return {"spec": spec, "status": _omit(value["status"], ("lastPhaseTransitionTime",))}
 
 
-def _storage_class(value: Object) -> Object:
+def _normalize_storage_class(value: Object) -> Object:
     return {"metadata": None} | {name: value.get(name) for name in ("provisioner", "reclaimPolicy", "volumeBindingMode")}
 
 
-def _keys(value: Object) -> Object:
+def _keep_data_keys(value: Object) -> Object:
     return {"data": sorted([*(value.get("data") or {}), *(value.get("binaryData") or {})]), "type": value.get("type")}
 
 
 _FORMS: dict[str, Callable[[Object], Object]] = {
     "ClusterRole": lambda _: {},
-    "ConfigMap": _keys,
+    "ConfigMap": _keep_data_keys,
     "ControllerRevision": lambda value: {"revision": value["revision"]},
-    "DaemonSet": _workload,
-    "Deployment": _workload,
-    "EndpointSlice": _endpoint_slice,
-    "Job": _workload,
-    "Node": _node,
-    "PersistentVolume": _volume,
-    "Pod": _pod,
-    "ReplicaSet": _workload,
-    "Secret": _keys,
-    "Service": _service,
+    "DaemonSet": _normalize_workload,
+    "Deployment": _normalize_workload,
+    "EndpointSlice": _normalize_endpoint_slice,
+    "Job": _normalize_workload,
+    "Node": _normalize_node,
+    "PersistentVolume": _normalize_volume,
+    "Pod": _normalize_pod,
+    "ReplicaSet": _normalize_workload,
+    "Secret": _keep_data_keys,
+    "Service": _normalize_service,
     "ServiceAccount": lambda value: {"secrets": [secret["name"] for secret in value.get("secrets") or ()]},
-    "StatefulSet": _workload,
-    "StorageClass": _storage_class,
+    "StatefulSet": _normalize_workload,
+    "StorageClass": _normalize_storage_class,
 }

@@ -31,7 +31,7 @@ class ControllersHeader(Header, kw_only=True):
     cloud: bool = False
 
 
-class Answer(Struct):
+class RejectedRequest(Struct):
     """The error response to a request of a step."""
 
     code: int
@@ -57,7 +57,7 @@ class Line(Struct):
     step: int
     do: list[Object] | UnsetType = UNSET
     seconds: float | None = None
-    answer: Answer | None = None
+    answer: RejectedRequest | None = None
     by: str = ""
     order: int = 0
     write: Write | None = None
@@ -101,7 +101,7 @@ class StepReader:
         first = 0
         step = None
         count = 0
-        for number, line in self._numbered():
+        for number, line in self._enumerate_lines():
             if line.do is not UNSET:
                 if step:
                     yield first, [step]
@@ -116,6 +116,6 @@ class StepReader:
         if count < self.header.steps:
             raise InvalidInput(self._path, None, f"expected {self.header.steps} steps, the trace ends after {count}")
 
-    def _numbered(self) -> Iterator[tuple[int, Line]]:
+    def _enumerate_lines(self) -> Iterator[tuple[int, Line]]:
         for first, lines in self._lines.blocks():
             yield from ((number, line) for number, line in enumerate(lines, first) if line is not None)

@@ -18,9 +18,9 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import (
     HEALTHY,
     Containers,
     Machine,
-    Turns,
-    ready,
-    reported,
+    StartSchedule,
+    apply_container_status,
+    make_ready_condition,
 )
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, Object
 from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN, Cluster
@@ -47,7 +47,7 @@ class User:
         self._namespace = namespace
         self.cloud = cloud
         self._machines: dict[str, Machine] = {}
-        self._turns = Turns()
+        self._turns = StartSchedule()
 
     def perform(self, action: Object) -> Response | None:
         """Perform one action, and return the response if it was a request."""
@@ -60,10 +60,10 @@ class User:
     # ---- requests
 
     def _create(self, object: Object) -> Response:  # noqa: A002
-        value = self._filled(object)
-        kind = _kind(value.get("kind"))
+        value = self._fill_placeholders(object)
+        kind = _find_kind(value.get("kind"))
         namespace = value["metadata"].get("namespace", self._namespace) if kind.namespaced else ""
-        path = resource_of(kind).path(namespace)
+        path = make_resource(kind).path(namespace)
         response = self._cluster.send(create(path, {"apiVersion": kind.api_version, **value}))
         if "status" in value and response.code < 300:
             address = f"{path}/{response.body['metadata']['name']}/status"
@@ -72,14 +72,14 @@ class User:
 
     def _patch(self, kind: str, name: str, patch: Any, subresource: str = "", type: str = "") -> Response:  # noqa: A002
         content_type = CONTENT_TYPES.get(type or ("json" if isinstance(patch, list) else ""), MERGE)
-        path = self._path(kind, name) + (f"/{subresource}" if subresource else "")
-        return self._send("PATCH", path, self._filled(patch), content_type)
+        path = self._resolve_path(kind, name) + (f"/{subresource}" if subresource else "")
+        return self._send("PATCH", path, self._fill_placeholders(patch), content_type)
 
     def _delete(self, kind: str, name: str, **options: Any) -> Response:
-        return self._send("DELETE", self._path(kind, name), {"kind": "DeleteOptions", "apiVersion": "v1", **options})
+        return self._send("DELETE", self._resolve_path(kind, name), {"kind": "DeleteOptions", "apiVersion": "v1", **options})
 
     def _evict(self, name: str) -> Response:
-        actual = self._names.actual("Pod", self._namespace, name)
+        actual = self._names.get_actual_name("Pod", self._namespace, name)
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": actual, "namespace": self._namespace}}
         return self._send("POST", f"{PODS.path(self._namespace, actual)}/eviction", eviction)
 
@@ -90,24 +90,24 @@ class User:
 
     def _pod(self, name: str, *, removed: bool = False, **report: Any) -> None:
         """Set the status of a pod as its kubelet would. With `removed`, let the deletion of a lingering pod finish instead."""
-        path = self._path("Pod", name)
+        path = self._resolve_path("Pod", name)
         pod = self._cluster.send(get(path)).body
         machine = self._machines.get(pod.get("spec", {}).get("nodeName", ""))
         if removed and machine:
             machine.removed.add(pod["metadata"]["uid"])
-            self._cluster.start(machine.name, machine.kubelet(is_ready=True))
+            self._cluster.start(machine.name, machine.make_kubelet(is_ready=True))
             return
         phase = report.get("phase", "Running")
-        ready_since = self._filled(report.get("readySince", ""))
+        ready_since = self._fill_placeholders(report.get("readySince", ""))
         containers = Containers(
             phase, report.get("ready", phase == "Running"), report.get("exitCode", 0), report.get("restarts", 0), ready_since
         )
         address = "192.0.2.250"
         if machine:
             machine.containers[pod["metadata"]["uid"]] = containers
-            address = machine.next_address()
-        updated = reported(pod, containers, address, self._cluster.now)
-        updated = with_conditions(updated, _conditions(report.get("conditions", ())), timestamp(self._cluster.now))
+            address = machine.allocate_address()
+        updated = apply_container_status(pod, containers, address, self._cluster.now)
+        updated = with_conditions(updated, _parse_conditions(report.get("conditions", ())), timestamp(self._cluster.now))
         self._send("PUT", f"{path}/status", updated)
 
     def _node(self, name: str, kubelet: str = "", *, registers: bool = False, **given: Any) -> None:
@@ -117,7 +117,7 @@ class User:
         elif kubelet == "stops":
             self._cluster.stop(name)
         elif kubelet in ("returns", "not ready"):
-            self._cluster.start(name, self._machines[name].kubelet(is_ready=kubelet == "returns"))
+            self._cluster.start(name, self._machines[name].make_kubelet(is_ready=kubelet == "returns"))
         else:
             raise CannotBeJudged(f"kubelet: expected stops, returns or not ready, got {kubelet}")
 
@@ -133,9 +133,9 @@ class User:
         machine = self._machines[name] = Machine(name, len(self._machines) + 1, self._turns)
         metadata = {"name": name, "labels": {"kubernetes.io/hostname": name} | (labels or {})}
         node = {"metadata": metadata, "spec": {"taints": list(taints)} | (spec or {}), "status": {}}
-        ready_node = with_conditions(node, (ready(is_ready=True), *HEALTHY), timestamp(self._cluster.now))
+        ready_node = with_conditions(node, (make_ready_condition(is_ready=True), *HEALTHY), timestamp(self._cluster.now))
         self._cluster.send(create(NODES.path(""), ready_node))
-        self._cluster.start(name, machine.kubelet(is_ready=True))
+        self._cluster.start(name, machine.make_kubelet(is_ready=True))
 
     def _cloud(self, set: Object) -> None:  # noqa: A002
         if self.cloud is None:
@@ -144,42 +144,42 @@ class User:
 
     # ---- requests with names of the recording
 
-    def _path(self, kind: str, name: str) -> str:
+    def _resolve_path(self, kind: str, name: str) -> str:
         """Return the API path of an object. The name may include a namespace, as in other/web."""
-        found = _kind(kind)
+        found = _find_kind(kind)
         namespace, _, name = name.rpartition("/")
         namespace = (namespace or self._namespace) if found.namespaced else ""
-        return resource_of(found).path(namespace, self._names.actual(kind, namespace, name))
+        return make_resource(found).path(namespace, self._names.get_actual_name(kind, namespace, name))
 
     def _send(self, method: str, path: str, body: Any, content_type: str = "application/json") -> Response:
         headers = {"content-type": content_type, "user-agent": "user"}
         return self._cluster.send(Request(method, path, headers=headers, body=json.dumps(body).encode()))
 
-    def _uid(self, kind: str, name: str) -> str:
-        response = self._cluster.send(get(self._path(kind, name)))
+    def _fetch_uid(self, kind: str, name: str) -> str:
+        response = self._cluster.send(get(self._resolve_path(kind, name)))
         if response.code != 200:
             raise CannotBeJudged(f"uid: expected an object that exists, got {kind}/{name}")
         return str(response.body["metadata"]["uid"])
 
-    def _filled(self, value: Any) -> Any:
+    def _fill_placeholders(self, value: Any) -> Any:
         """Replace `{uid KIND/NAME}` and `{seconds ago N}` in a value by the UIDs and times of this cluster."""
-        text = UID.sub(lambda found: self._uid(found[1], found[2]), json.dumps(value))
+        text = UID.sub(lambda found: self._fetch_uid(found[1], found[2]), json.dumps(value))
         return json.loads(SECONDS_AGO.sub(lambda found: timestamp(BEGIN - int(found[1])), text))
 
 
-def _conditions(given: Any) -> list[Condition]:
+def _parse_conditions(given: Any) -> list[Condition]:
     """Parse conditions that are given as in the API, or as a map from the types of true conditions to their reasons."""
     if isinstance(given, dict):
         return [Condition(name, "True", reason) for name, reason in given.items()]
     return [Condition(condition["type"], condition["status"], condition.get("reason", "")) for condition in given]
 
 
-def _kind(name: Any) -> Kind:
+def _find_kind(name: Any) -> Kind:
     if name not in KINDS_BY_NAME:
         raise CannotBeJudged(f"kind: expected one that the reference serves, got {name}")
     return KINDS_BY_NAME[name]
 
 
-def resource_of(kind: Kind) -> Resource:
+def make_resource(kind: Kind) -> Resource:
     """Return the API resource that serves a kind."""
     return Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)

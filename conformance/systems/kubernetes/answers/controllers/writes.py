@@ -38,7 +38,7 @@ class Change(NamedTuple):
         return f"{self.by}: {self.verb} {self.kind} {self.name}"
 
 
-def made(writes: Iterable[Write], names: Names) -> list[Change]:
+def collect_reference_changes(writes: Iterable[Write], names: Names) -> list[Change]:
     """Return the changes that the reference controllers have made, in order."""
     changes: list[Change] = []
     generated: dict[str, str] = {}
@@ -53,12 +53,12 @@ def made(writes: Iterable[Write], names: Names) -> list[Change]:
             generated[actual] = actual if "name" in metadata else f"{metadata['generateName']}~"
         elif request.method != "DELETE" or not request.path.endswith(f"/{write.kind}/{actual}"):
             continue  # how often a collection is deleted depends on when its objects go
-        canonical = NUMBER.sub("~", names.shown(kind, generated.get(actual, actual)))
+        canonical = NUMBER.sub("~", names.get_canonical_name(kind, generated.get(actual, actual)))
         changes.append(Change(write.actor, VERBS[request.method], kind, canonical))
     return changes
 
 
-def recorded(facts: Iterable[Fact]) -> dict[int, Counter[Change]]:
+def collect_recorded_changes(facts: Iterable[Fact]) -> dict[int, Counter[Change]]:
     """Count the recorded changes for each value of `order`. Rejected ones, and those whose number varied, are omitted."""
     found: dict[int, Counter[Change]] = {}
     for _, line in facts:
@@ -68,7 +68,7 @@ def recorded(facts: Iterable[Fact]) -> dict[int, Counter[Change]]:
     return {order: found[order] for order in sorted(found)}
 
 
-def out_of_order(changes: Iterable[Change], orders: Mapping[int, Counter[Change]]) -> tuple[Change, Change] | None:
+def find_misordered_change(changes: Iterable[Change], orders: Mapping[int, Counter[Change]]) -> tuple[Change, Change] | None:
     """Return the first change that an ordered controller made out of turn, and the one that was recorded instead."""
     for by in IN_ORDER:
         remaining = [Counter({change: times for change, times in group.items() if change.by == by}) for group in orders.values()]
@@ -83,6 +83,6 @@ def out_of_order(changes: Iterable[Change], orders: Mapping[int, Counter[Change]
     return None
 
 
-def varying(text: str) -> str:
+def parse_varying_change(text: str) -> str:
     """Return the change to which an entry of a recording's `varies` refers, if it refers to one."""
     return NUMBER.sub("~", text.rpartition(": ")[0])

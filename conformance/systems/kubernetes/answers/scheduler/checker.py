@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison impor
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import Cluster, read
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.decisions import decide
-from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, SchedulerHeader, facts
+from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, SchedulerHeader, flatten_decision
 from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
@@ -48,10 +48,10 @@ class DecisionChecker(ComparingChecker):
             raise CannotBeJudged("cluster: expected the objects of the first case")
         pod = read("pods", case.pod)
         try:
-            expected = facts(decide(self._profile, PodInfo(pod), self._cluster.snapshot()))
+            expected = flatten_decision(decide(self._profile, PodInfo(pod), self._cluster.take_snapshot()))
         except (LookupError, ValueError) as error:
             raise CannotBeJudged(f"{case.case}: expected objects that the API server accepts: {error!r}") from None
-        recorded = facts(case.expect)
+        recorded = flatten_decision(case.expect)
         self._cluster.change(pod, case.then)
         for key in sorted({*expected, *recorded}, key=lambda fact: (FIELDS.index(fact.field), fact)):
             if expected.get(key) != recorded.get(key):

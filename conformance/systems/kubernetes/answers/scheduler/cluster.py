@@ -25,9 +25,9 @@ class Cluster:
         if unknown := lists.keys() - KINDS_BY_RESOURCE.keys():
             raise CannotBeJudged(f"cluster: expected resources such as nodes, got {', '.join(sorted(unknown))}")
         self._lists = {resource: [read(resource, value) for value in values] for resource, values in lists.items()}
-        self._pods = {_name(pod): pod for pod in self._lists.pop("pods", ())}
+        self._pods = {_format_key(pod): pod for pod in self._lists.pop("pods", ())}
 
-    def snapshot(self) -> Snapshot:
+    def take_snapshot(self) -> Snapshot:
         """Return the state on which the next decision is based."""
         return Snapshot.of_lists({**self._lists, "pods": self._pods.values()})
 
@@ -37,15 +37,15 @@ class Cluster:
         if then.nominate:
             status["nominatedNodeName"] = then.nominate
         spec = {**pod["spec"], "nodeName": then.bind} if then.bind else pod["spec"]
-        self._pods[_name(pod)] = {**pod, "spec": spec, "status": status}
+        self._pods[_format_key(pod)] = {**pod, "spec": spec, "status": status}
         for name in then.clear:
-            waiting = self._named(name)
+            waiting = self._require_pod(name)
             self._pods[name] = {**waiting, "status": {**waiting["status"], "nominatedNodeName": ""}}
         for name in then.delete:
-            self._named(name)
+            self._require_pod(name)
             del self._pods[name]
 
-    def _named(self, name: str) -> Object:
+    def _require_pod(self, name: str) -> Object:
         if name not in self._pods:
             raise CannotBeJudged(f"then: expected a pod of the cluster, got {name}")
         return self._pods[name]
@@ -63,5 +63,5 @@ def read(resource: str, value: Object) -> Object:
     return found
 
 
-def _name(pod: Object) -> str:
+def _format_key(pod: Object) -> str:
     return f"{pod['metadata'].get('namespace', '')}/{pod['metadata']['name']}"

@@ -28,30 +28,30 @@ def decide(profile: Profile, pod: PodInfo, snapshot: Snapshot) -> Decision:
     return Decision(
         result=result,
         best=list(outcome.best) if outcome.node else [],
-        prefilter=_rejection(outcome.rejection) if outcome.rejection else None,
-        refused=_refused(profile, pod, snapshot, outcome),
-        alone={node: [*map(_rejection, statuses)] for node, statuses in all_rejections(profile, pod, snapshot).items()},
-        scores=_scores(outcome),
-        preemption=_preemption(outcome.post_filter) if outcome.post_filter and has_preempted else None,
+        prefilter=_convert_rejection(outcome.rejection) if outcome.rejection else None,
+        refused=_collect_rejections(profile, pod, snapshot, outcome),
+        alone={node: [*map(_convert_rejection, statuses)] for node, statuses in all_rejections(profile, pod, snapshot).items()},
+        scores=_convert_scores(outcome),
+        preemption=_convert_preemption(outcome.post_filter) if outcome.post_filter and has_preempted else None,
         message=outcome.message,
     )
 
 
-def _refused(profile: Profile, pod: PodInfo, snapshot: Snapshot, found: Decided) -> dict[str, Rejection]:
+def _collect_rejections(profile: Profile, pod: PodInfo, snapshot: Snapshot, found: Decided) -> dict[str, Rejection]:
     """Return the rejection of each node, even if the scheduler has skipped the other nodes for the pod's nominated one."""
     if found.rejection:
         return {}
     if found.node and found.node == pod.nominated_node:
         status = {name: value for name, value in pod.status.items() if name != "nominatedNodeName"}
         found = schedule(profile, PodInfo({**pod.object, "status": status}), snapshot)
-    return {node: _rejection(rejection) for node, rejection in found.rejected.items()}
+    return {node: _convert_rejection(rejection) for node, rejection in found.rejected.items()}
 
 
-def _rejection(status: Status) -> Rejection:
+def _convert_rejection(status: Status) -> Rejection:
     return Rejection(status.code.value, list(status.reasons), status.plugin)
 
 
-def _scores(found: Decided) -> dict[str, dict[str, int]]:
+def _convert_scores(found: Decided) -> dict[str, dict[str, int]]:
     """Return the scores by node and plugin. There are none if only one node was feasible."""
     return {
         node.name: {**{plugin: scores[number] for plugin, scores in found.scores.items()}, "total": found.totals[number]}
@@ -60,7 +60,7 @@ def _scores(found: Decided) -> dict[str, dict[str, int]]:
     }
 
 
-def _preemption(result: PostFilterResult) -> Preemption:
+def _convert_preemption(result: PostFilterResult) -> Preemption:
     """Convert the result of preemption. The pods that lose their nomination are recorded only if there is one best node."""
     return Preemption(
         {

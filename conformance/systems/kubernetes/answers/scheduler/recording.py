@@ -1,8 +1,8 @@
 """The file format of recorded kube-scheduler decisions, against which the reference scheduler is checked.
 
 Each line is a `Case`: a pod, a cluster (or else the one that the previous case has left), and the real scheduler's `Decision`
-with its filter results, scores and preemption victims. `facts` flattens a decision into single values by field, node and
-plugin, so that checker.py can say exactly where two decisions differ.
+with its filter results, scores and preemption victims. `flatten_decision` flattens a decision into single values by field,
+node and plugin, so that checker.py can say exactly where two decisions differ.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ class Case(Struct):
     then: Afterwards = Afterwards()
 
 
-class Place(NamedTuple):
+class FactKey(NamedTuple):
     """Identifies one value of a decision."""
 
     field: str
@@ -108,32 +108,32 @@ FIELDS = (
 """The fields in the order of comparison: causes come before their consequences."""
 
 
-def facts(decision: Decision) -> dict[Place, object]:
+def flatten_decision(decision: Decision) -> dict[FactKey, object]:
     """Return all values of a decision by their keys."""
-    return dict(_facts(decision))
+    return dict(_generate_facts(decision))
 
 
-def _facts(decision: Decision) -> Iterator[tuple[Place, object]]:
+def _generate_facts(decision: Decision) -> Iterator[tuple[FactKey, object]]:
     rejections = [("prefilter", "", decision.prefilter)] if decision.prefilter else []
     rejections += [("refused", node, refusal) for node, refusal in decision.refused.items()]
     rejections += [("alone", node, refusal) for node, several in decision.alone.items() for refusal in several]
     for field, node, rejection in rejections:
-        yield Place(f"{field}.code", node, rejection.by), rejection.code
-        yield Place(f"{field}.reasons", node, rejection.by), _named(sorted(rejection.reasons))
+        yield FactKey(f"{field}.code", node, rejection.by), rejection.code
+        yield FactKey(f"{field}.reasons", node, rejection.by), _join_for_message(sorted(rejection.reasons))
     for node, scores in decision.scores.items():
         for plugin, score in scores.items():
-            yield (Place("total", node) if plugin == "total" else Place("score", node, plugin)), score
+            yield (FactKey("total", node) if plugin == "total" else FactKey("score", node, plugin)), score
     if decision.preemption:
         for node, candidate in decision.preemption.candidates.items():
-            yield Place("preemption.victims", node), _named(candidate.victims)
-            yield Place("preemption.pdbViolations", node), candidate.pdb_violations
-        yield Place("preemption.best"), _named(sorted(decision.preemption.best))
-        yield Place("preemption.cleared"), _named(sorted(decision.preemption.cleared))
-    yield Place("result"), decision.result
-    yield Place("best"), _named(sorted(decision.best))
-    yield Place("message"), decision.message
+            yield FactKey("preemption.victims", node), _join_for_message(candidate.victims)
+            yield FactKey("preemption.pdbViolations", node), candidate.pdb_violations
+        yield FactKey("preemption.best"), _join_for_message(sorted(decision.preemption.best))
+        yield FactKey("preemption.cleared"), _join_for_message(sorted(decision.preemption.cleared))
+    yield FactKey("result"), decision.result
+    yield FactKey("best"), _join_for_message(sorted(decision.best))
+    yield FactKey("message"), decision.message
 
 
-def _named(texts: list[str]) -> str:
+def _join_for_message(texts: list[str]) -> str:
     """Join names or reasons for a message."""
     return Described(", ".join(texts) or "none")

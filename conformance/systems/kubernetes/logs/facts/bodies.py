@@ -2,7 +2,7 @@
 
 To check optimistic concurrency, rules need the resourceVersion and UID that a client has required. Their position depends on
 the request: in `metadata` for an update, in DeleteOptions for a deletion or an eviction, and in an operation for a JSON patch.
-`body_of` gives the readers one `Body` for all of them. For speed, the rest of the object stays undecoded.
+`parse_body` gives the readers one `Body` for all of them. For speed, the rest of the object stays undecoded.
 """
 
 from __future__ import annotations
@@ -90,24 +90,24 @@ class _Namespace(Fields, frozen=True):
     spec: _NamespaceSpec = _NamespaceSpec()
 
 
-_changed = msgspec.json.Decoder(Sent | list[Operation] | None).decode
-_created = msgspec.json.Decoder(_Created | None).decode
-_deletion = msgspec.json.Decoder(_DeleteOptions | None).decode
-_preconditions = msgspec.json.Decoder(Preconditions | None).decode
-_target = msgspec.json.Decoder(_Target).decode
+_decode_change = msgspec.json.Decoder(Sent | list[Operation] | None).decode
+_decode_creation = msgspec.json.Decoder(_Created | None).decode
+_decode_delete_options = msgspec.json.Decoder(_DeleteOptions | None).decode
+_decode_preconditions = msgspec.json.Decoder(Preconditions | None).decode
+_decode_target = msgspec.json.Decoder(_Target).decode
 NOTHING_SENT = Body()
-_NONE = Preconditions()
+_NO_PRECONDITIONS = Preconditions()
 
 
-def body_of(raw: Raw, verb: str) -> Body:
+def parse_body(raw: Raw, verb: str) -> Body:
     """Parse the body of a write. Raise ValidationError if it is malformed."""
     if not raw:
         return NOTHING_SENT
     if verb == "create":
-        return _creation(raw)
+        return _parse_creation(raw)
     if verb in ("delete", "deletecollection"):
-        options = _deletion(raw) or _DeleteOptions()
-        wanted = options.preconditions or _NONE
+        options = _decode_delete_options(raw) or _DeleteOptions()
+        wanted = options.preconditions or _NO_PRECONDITIONS
         return Body(
             wanted.resource_version or "",
             wanted.uid or "",
@@ -115,7 +115,7 @@ def body_of(raw: Raw, verb: str) -> Body:
             bool(options.dry_run),
             "Orphan" if options.orphan_dependents else options.propagation_policy,
         )
-    sent = _changed(raw)
+    sent = _decode_change(raw)
     if isinstance(sent, list):
         values = {step.path: step.value for step in sent if step.op in ("test", "replace", "add") and isinstance(step.value, str)}
         return Body(values.get("/metadata/resourceVersion", ""), values.get("/metadata/uid", ""), sent=sent)
@@ -124,22 +124,22 @@ def body_of(raw: Raw, verb: str) -> Body:
     return Body(sent.metadata.resource_version or "", sent.metadata.uid or "", sent=sent)
 
 
-def _creation(raw: Raw) -> Body:
-    sent = _created(raw)
+def _parse_creation(raw: Raw) -> Body:
+    sent = _decode_creation(raw)
     if sent is None:
         return NOTHING_SENT
     if sent.kind == "Eviction":
-        return msgspec.structs.replace(body_of(sent.delete_options, "delete"), is_eviction=True)
+        return msgspec.structs.replace(parse_body(sent.delete_options, "delete"), is_eviction=True)
     if sent.kind in ("Binding", "") and sent.target:
-        return Body(uid=(sent.metadata or _NONE).uid or "", target=_target(sent.target).name)
+        return Body(uid=(sent.metadata or _NO_PRECONDITIONS).uid or "", target=_decode_target(sent.target).name)
     return NOTHING_SENT
 
 
-def deleted_uid(details: Raw) -> str:
+def read_deleted_uid(details: Raw) -> str:
     """Return the UID in the details of the Status with which a server responds to a deletion, or ""."""
     if not details:
         return ""
-    return (_preconditions(details) or _NONE).uid or ""
+    return (_decode_preconditions(details) or _NO_PRECONDITIONS).uid or ""
 
 
 def has_finalizers_in_spec(resource: str, content: bytes) -> bool:

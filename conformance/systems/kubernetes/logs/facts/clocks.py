@@ -28,7 +28,7 @@ _began = attrgetter("began")
 _ended = attrgetter("ended")
 
 
-def seconds_between(begin: str, end: str) -> float | None:
+def measure_seconds_between(begin: str, end: str) -> float | None:
     """Return the seconds between two timestamps in objects, or None if one of them is not a timestamp."""
     try:
         return (datetime.fromisoformat(end) - datetime.fromisoformat(begin)).total_seconds()
@@ -36,7 +36,7 @@ def seconds_between(begin: str, end: str) -> float | None:
         return None
 
 
-def time_text(time: float) -> str:
+def format_timestamp(time: float) -> str:
     """Format a time as Kubernetes writes it."""
     try:
         return datetime.fromtimestamp(time, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
@@ -70,7 +70,7 @@ class Clock:
 class Window(NamedTuple):
     """The range of revisions in which a request took effect: `after` one response, and `before` one write.
 
-    A bound is None if the logs have no such line. For `is_trusting`, see `Clocks.margin`.
+    A bound is None if the logs have no such line. For `is_trusting`, see `Clocks.compute_margin`.
     """
 
     request: Request
@@ -129,7 +129,7 @@ class Clocks:
             responses.pop()
         if not responses or responses[-1].at != request.at:
             responses.append(request)
-        later = self._out_of_order(clock, request) if ended < self.now else None
+        later = self._note_out_of_order(clock, request) if ended < self.now else None
         if request.is_new:
             began = request.began
             clock.count += 1
@@ -143,7 +143,7 @@ class Clocks:
                 self._moment = None
         return later
 
-    def _out_of_order(self, clock: Clock, request: Request) -> Request | None:
+    def _note_out_of_order(self, clock: Clock, request: Request) -> Request | None:
         """Handle a response that ended before an earlier revision's write started. That is skew, unless both have one clock."""
         if not self._went_back:
             self.shown_s = max(self.shown_s, self.now - request.ended)
@@ -157,7 +157,7 @@ class Clocks:
         writes = self.all[request.clock].writes
         return bool(writes) and writes[-1].began >= request.began
 
-    def go_back(self) -> None:
+    def note_reused_versions(self) -> None:
         """Note that versions were issued twice, as after a restore, so that their order says nothing about clocks."""
         self.shown_s = 0.0
         self._went_back = True
@@ -170,7 +170,7 @@ class Clocks:
             if not clock.responses and not clock.writes:
                 del self._active[number]
 
-    def margin(self, clock: int, other: int, *, is_trusting: bool = False) -> float:
+    def compute_margin(self, clock: int, other: int, *, is_trusting: bool = False) -> float:
         """Return the least difference between times on two clocks that proves their order.
 
         A log may have the lines of several servers. With `is_trusting`, it counts as one server's until that is disproven.
@@ -182,13 +182,13 @@ class Clocks:
 
     def precedes(self, first: Request, second: Request, *, is_trusting: bool = False) -> bool:
         """Whether the first request certainly ended before the second one started."""
-        return second.began - first.ended > self.margin(first.clock, second.clock, is_trusting=is_trusting)
+        return second.began - first.ended > self.compute_margin(first.clock, second.clock, is_trusting=is_trusting)
 
-    def window(self, request: Request, *, is_trusting: bool = False) -> Window:
+    def find_window(self, request: Request, *, is_trusting: bool = False) -> Window:
         """Return between which of the requests recorded so far this one took effect."""
         after = before = None
         for number, clock in self._active.items():
-            margin = self.margin(number, request.clock, is_trusting=is_trusting)
+            margin = self.compute_margin(number, request.clock, is_trusting=is_trusting)
             index = bisect_left(clock.responses, request.began - margin, key=_ended)
             if index and (after is None or clock.responses[index - 1].at > after.at):
                 after = clock.responses[index - 1]
@@ -217,7 +217,7 @@ class Clocks:
         margin = CLOCKS_DIFFER_S + self.shown_s
         return any(request.began - margin <= end <= request.ended + margin for end in ends)
 
-    def moment(self, write: Request | None) -> Moment:
+    def bound_change_time(self, write: Request | None) -> Moment:
         """Return when the latest change was made. If no log has its write, the writes before and after it bound the time."""
         if write is not None:
             return Moment(write, write)
@@ -228,4 +228,4 @@ class Clocks:
         """Whether the writes around two changes, if the logs have them, confirm that less time has passed between them."""
         first = begin.after
         last = end.before
-        return first is None or last is None or last.ended - first.began + self.margin(first.clock, last.clock) < seconds
+        return first is None or last is None or last.ended - first.began + self.compute_margin(first.clock, last.clock) < seconds

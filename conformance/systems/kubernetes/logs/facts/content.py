@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, REDUCED
-from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduced
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 
-SHOWN = 60
+MAX_VALUE_LENGTH = 60
 """The number of characters of a value that a message repeats."""
 _KIND = re.compile(rb'\{"kind":"[^"]*","apiVersion":"[^"]*",')
 _PARTIAL_KIND = b'{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1",'
@@ -42,24 +42,24 @@ class Difference(NamedTuple):
     @property
     def texts(self) -> tuple[str, str, str]:
         """The field and the values, for a message."""
-        return self.field, _text(self.first), _text(self.second)
+        return self.field, _format_value(self.first), _format_value(self.second)
 
 
 def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:
     """Yield the fields in which two copies of a version differ. A form is an apiVersion, PARTIAL, REDUCED, or "" if unknown."""
     if _is_part(first, second) or _is_part(second, first):
         return
-    one = _comparable(first)
-    other = _comparable(second)
+    one = _decode_for_comparison(first)
+    other = _decode_for_comparison(second)
     if first_form != second_form and REDUCED in (first_form, second_form):
-        one = reduced(one)
-        other = reduced(other)
+        one = reduce_object(one)
+        other = reduce_object(other)
         first_form, second_form = (form if form == PARTIAL else "" for form in (first_form, second_form))
     if first_form != second_form and ((first_form and second_form) or PARTIAL in (first_form, second_form)):
         # Conversion between API versions changes all but the metadata, and keeps in annotations what a version lacks.
         one, other = ({"metadata": {**value["metadata"], "annotations": None}} for value in (one, other))
-    if _canonical(one) != _canonical(other):
-        yield from differences((), one, other)
+    if _encode_canonical(one) != _encode_canonical(other):
+        yield from find_field_differences((), one, other)
 
 
 def _is_part(part: bytes, whole: bytes) -> bool:
@@ -72,7 +72,7 @@ def _is_part(part: bytes, whole: bytes) -> bool:
     return whole[kind.end() :] == part[1:]
 
 
-def _comparable(content: bytes) -> dict[str, Any]:
+def _decode_for_comparison(content: bytes) -> dict[str, Any]:
     """Decode an object without the fields that a copy may lack.
 
     Items of lists have no kind, and audit policies, kubectl and recorders omit managedFields.
@@ -84,19 +84,19 @@ def _comparable(content: bytes) -> dict[str, Any]:
     return value
 
 
-_canonical = msgspec.json.Encoder(order="sorted").encode
+_encode_canonical = msgspec.json.Encoder(order="sorted").encode
 
 
-def differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
+def find_field_differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
     """Yield the fields in which two JSON values differ."""
     if isinstance(one, dict | None) and isinstance(other, dict | None):
         one = one or {}
         other = other or {}
         for key in sorted(one.keys() | other.keys()):
-            yield from differences((*path, key), one.get(key), other.get(key))
+            yield from find_field_differences((*path, key), one.get(key), other.get(key))
     elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
         for index, pair in enumerate(zip(one, other, strict=True)):
-            yield from differences((*path, index), *pair)
+            yield from find_field_differences((*path, index), *pair)
     elif not _is_equal(one, other) and not (one in _EMPTY and other in _EMPTY):
         yield Difference(path, one, other)
 
@@ -106,6 +106,6 @@ def _is_equal(one: Any, other: Any) -> bool:
     return bool(one == other) and isinstance(one, bool) == isinstance(other, bool)
 
 
-def _text(value: Any) -> str:
-    text = "nothing" if value is None else _canonical(value).decode()
-    return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
+def _format_value(value: Any) -> str:
+    text = "nothing" if value is None else _encode_canonical(value).decode()
+    return text if len(text) <= MAX_VALUE_LENGTH else f"{text[:MAX_VALUE_LENGTH]}..."

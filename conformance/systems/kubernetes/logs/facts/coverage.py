@@ -41,7 +41,7 @@ class Coverage:
         """Take a stream that has been read to its end."""
         self.opened[stream.number] = stream
         self.namespaces[stream.number] = stream.namespace
-        if (spans := stream.all_spans()) and stream.selectors:
+        if (spans := stream.finish_spans()) and stream.selectors:
             self.selective[stream.resource].append(stream)
         elif spans and stream.shows_all:
             self.names[stream.number] = stream.name
@@ -55,18 +55,18 @@ class Coverage:
         """Whether the streams have all changes of an object after `begin`, up to `end`. Without a name, those of all objects."""
         if not self.names or begin >= end:
             return self.is_total or begin >= end
-        scope = self._scope(resource, name)
+        scope = self._find_scope(resource, name)
         if scope not in self._merged:
-            self._merged[scope] = _merged(self._of(scope))
+            self._merged[scope] = _merge_spans(self._list_spans(scope))
         spans = self._merged[scope]
         index = bisect_right(spans, begin, key=attrgetter("begin"))
         return index > 0 and end <= spans[index - 1].end
 
-    def streams(self, resource: str, name: str, at: int) -> list[int]:
+    def find_covering_streams(self, resource: str, name: str, at: int) -> list[int]:
         """Return the streams that must have delivered a change. Calls must come in ascending order of `at`."""
-        scope = self._scope(resource, name)
+        scope = self._find_scope(resource, name)
         if scope not in self._ahead:
-            self._ahead[scope] = self._of(scope)[::-1]
+            self._ahead[scope] = self._list_spans(scope)[::-1]
         ahead = self._ahead[scope]
         spans = self._open[scope]
         while ahead and ahead[-1].begin < at:
@@ -74,18 +74,18 @@ class Coverage:
         spans[:] = [span for span in spans if span.end >= at]
         return [span.stream for span in spans]
 
-    def _scope(self, resource: str, name: str) -> Scope:
+    def _find_scope(self, resource: str, name: str) -> Scope:
         scope = resource, name.partition("/")[0]
         return scope if scope in self._spans else (resource, "")
 
-    def _of(self, scope: Scope) -> list[Span]:
+    def _list_spans(self, scope: Scope) -> list[Span]:
         """Return the sorted spans that cover a scope: its own, those of all namespaces, and except for Events those of etcd."""
         resource = scope[0]
         scopes = {scope, (resource, ""), (resource if resource == EVENTS else EVERYTHING, "")}
         return sorted(span for wider in scopes for span in self._spans.get(wider, ()))
 
 
-def _merged(spans: list[Span]) -> list[Span]:
+def _merge_spans(spans: list[Span]) -> list[Span]:
     merged: list[Span] = []
     for span in spans:
         if merged and span.begin <= merged[-1].end:

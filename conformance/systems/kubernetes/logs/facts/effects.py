@@ -19,12 +19,12 @@ from typing import Any
 import msgspec
 from msgspec import Raw
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import NO_BODY, Body, Operation, Sent, body_of
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import NO_BODY, Body, Operation, Sent, parse_body
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import measure_seconds_between
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, Path
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Document, decode_document
-from kubeproof.conformance.systems.kubernetes.objects.fields import amount
+from kubeproof.conformance.systems.kubernetes.objects.fields import parse_amount
 
 Readers = dict[Path, Callable[[Any], Any]]
 _STATUS: Readers = {("status",): attrgetter("status")}
@@ -52,19 +52,19 @@ _SET_BY_SERVERS = re.compile(
 _REWRITTEN = frozenset({"certificatesigningrequests", "namespaces", "secrets"})
 """Servers may overwrite the fields of these resources, so only their metadata is compared."""
 _MUTATED = re.compile(rb'mutation\.webhook\.admission\.k8s\.io/(\w+)": ?"(?:[^"\\]|\\.)*mutated\\": ?true')
-Counts = Callable[[Difference], bool]
+LossFilter = Callable[[Difference], bool]
 
 
 def find_loss(body: Body, response: Document, resource: str, request: Request, annotations: Raw = NO_BODY) -> Difference | None:
     """Return the first field that an accepted write has sent, that its object lacks, and that no webhook has changed."""
-    for part in _differing_parts(body, response, request):
+    for part in _find_differing_parts(body, response, request):
         is_applied = request.verb != "update" and isinstance(body.sent, Sent) and bool(body.sent.kind)
-        if loss := _first_loss(*part, partial(_counts, resource, is_applied, annotations)):
+        if loss := _find_first_loss(*part, partial(_is_real_loss, resource, is_applied, annotations)):
             return loss
     return None
 
 
-def _counts(resource: str, is_applied: bool, annotations: Raw, loss: Difference) -> bool:
+def _is_real_loss(resource: str, is_applied: bool, annotations: Raw, loss: Difference) -> bool:
     """Whether neither a default, nor pruning, nor admission explains a loss."""
     if loss.first is None and (isinstance(loss.second, dict) or is_applied):
         return False  # an emptied map may get defaults, and a null in an applied object leaves the values of other owners
@@ -73,13 +73,13 @@ def _counts(resource: str, is_applied: bool, annotations: Raw, loss: Difference)
         return False
     if resource in _REWRITTEN and loss.path[0] != "metadata":
         return False
-    return not any(_overlap(loss.path, path) for path in _mutated_paths(bytes(annotations)))
+    return not any(_overlap(loss.path, path) for path in _find_mutated_paths(bytes(annotations)))
 
 
 def has_effect_of(content: bytes, outcome: Outcome) -> bool:
     """Whether an object has every field that a write has sent."""
-    parts = _differing_parts(body_of(Raw(outcome.sent), "update"), decode_document(content), outcome.request)
-    return not any(_first_loss(*part, bool) for part in parts)
+    parts = _find_differing_parts(parse_body(Raw(outcome.sent), "update"), decode_document(content), outcome.request)
+    return not any(_find_first_loss(*part, bool) for part in parts)
 
 
 def is_mutated(annotations: bytes) -> bool:
@@ -92,12 +92,12 @@ def is_stored(resource: str, difference: Difference) -> bool:
     return difference.field.startswith(("metadata.", *_STORED.get(resource, ())))
 
 
-def _differing_parts(body: Body, response: Document, request: Request) -> list[tuple[Path, Any, Any]]:
+def _find_differing_parts(body: Body, response: Document, request: Request) -> list[tuple[Path, Any, Any]]:
     """Return (path, sent value as a merge patch, stored value) for each part of a write that may differ from the object."""
     sent = body.sent
     is_status = request.subresource == "status"
     if not isinstance(sent, Sent):
-        return list(_operations(sent or [], response, _STATUS if is_status else _ALL))
+        return list(_convert_json_patch(sent or [], response, _STATUS if is_status else _ALL))
     if not is_status and sent.metadata and not sent.metadata.finalizers and _read_raw(sent) == _read_raw(response):
         return []  # Most updates return byte for byte.
     found = []
@@ -123,21 +123,21 @@ def _decode(part: Raw | tuple[str, ...] | None) -> Any:
     return list(part) if isinstance(part, tuple) else msgspec.json.decode(part)
 
 
-def _operations(operations: list[Operation], response: Document, parts: Readers) -> Iterator[tuple[Path, Any, Any]]:
-    """Yield the steps of a JSON patch that no later one overwrites, in the form of `_differing_parts`."""
+def _convert_json_patch(operations: list[Operation], response: Document, parts: Readers) -> Iterator[tuple[Path, Any, Any]]:
+    """Yield the steps of a JSON patch that no later one overwrites, in the form of `_find_differing_parts`."""
     changes = [step for step in operations if step.op != "test"]
     for number, operation in enumerate(changes, 1):
-        path = _path_of(operation.path)
+        path = _parse_pointer(operation.path)
         wanted = operation.value
         part = path[: 2 if path[:1] == ("metadata",) else 1]
-        later = [_path_of(pointer) for step in changes[number:] for pointer in (step.path, step.from_) if pointer]
+        later = [_parse_pointer(pointer) for step in changes[number:] for pointer in (step.path, step.from_) if pointer]
         if part in parts and not operation.from_ and not any(_overlap(path, later_path) for later_path in later):
             for key in reversed(path[len(part) :]):
                 wanted = [wanted] if isinstance(key, int) else {key: wanted}
             yield part, wanted, _decode(parts[part](response))
 
 
-def _path_of(pointer: str) -> Path:
+def _parse_pointer(pointer: str) -> Path:
     keys = [key.replace("~1", "/").replace("~0", "~") for key in pointer.split("/")[1:]]
     return tuple(0 if key.isdecimal() or key == "-" else key for key in keys)
 
@@ -147,17 +147,17 @@ def _overlap(one: Path, other: Path) -> bool:
     return all(first == second or isinstance(first, int) for first, second in zip(one, other, strict=False))
 
 
-def _mutated_paths(annotations: bytes) -> Iterator[Path]:
+def _find_mutated_paths(annotations: bytes) -> Iterator[Path]:
     """Yield the paths that webhooks have changed.
 
     That is the root, unless their patch is logged (Kubernetes, "Dynamic admission control").
     """
     for call in _MUTATED.findall(annotations):
         patch = msgspec.json.decode(annotations, type=dict[str, Any]).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
-        yield from map(_path_of, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
+        yield from map(_parse_pointer, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
 
 
-def _first_loss(path: Path, wanted: Any, value: Any, is_real: Counts) -> Difference | None:
+def _find_first_loss(path: Path, wanted: Any, value: Any, is_real: LossFilter) -> Difference | None:
     if isinstance(wanted, dict):
         if not isinstance(value, dict | None):
             return None
@@ -165,7 +165,7 @@ def _first_loss(path: Path, wanted: Any, value: Any, is_real: Counts) -> Differe
             stored = value.get(key) if value else None
             if part == stored or _SET_BY_SERVERS.fullmatch(key):
                 continue
-            if loss := _first_loss((*path, key), part, stored, is_real):
+            if loss := _find_first_loss((*path, key), part, stored, is_real):
                 return loss
         return None
     if isinstance(wanted, list):
@@ -185,15 +185,15 @@ def _repeats_key(items: list[Any]) -> bool:
     return any(keys.count(key) > 1 for key in keys)
 
 
-def _has_item(path: Path, wanted: Any, items: list[Any], is_real: Counts) -> bool:
+def _has_item(path: Path, wanted: Any, items: list[Any], is_real: LossFilter) -> bool:
     if wanted is None or wanted in items:
         return True
     if not isinstance(wanted, dict):
-        return any(_first_loss(path, wanted, item, is_real) is None for item in items)
+        return any(_find_first_loss(path, wanted, item, is_real) is None for item in items)
     for item in items:  # most items have only gained fields, which is fast to find
         if type(item) is dict and wanted.items() <= item.items():
             return True
-    is_present = any(_first_loss((*path, 0), wanted, item, is_real) is None for item in items)
+    is_present = any(_find_first_loss((*path, 0), wanted, item, is_real) is None for item in items)
     if wanted.get("$patch") == "delete":
         return not is_present
     return is_present or "$patch" in wanted
@@ -206,9 +206,9 @@ def _is_normalised(wanted: Any, value: Any) -> bool:
     """
     if not isinstance(value, str) or wanted is None or value[:1].isalpha():
         return False
-    if (seconds := seconds_between(wanted, value)) is not None:
+    if (seconds := measure_seconds_between(wanted, value)) is not None:
         return abs(seconds) < 1
     try:
-        return 0 <= amount(value) - amount(wanted) < Fraction(1, 1000)
+        return 0 <= parse_amount(value) - parse_amount(wanted) < Fraction(1, 1000)
     except msgspec.ValidationError:
         return False

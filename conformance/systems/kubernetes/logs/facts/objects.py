@@ -14,7 +14,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec import Raw, Struct
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, total_of
+from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, sum_pod_resources
 
 EVENTS = "events"
 """Events are often kept in another etcd, so their versions are not compared with those of other resources."""
@@ -25,19 +25,19 @@ TERMINAL = ("Succeeded", "Failed")
 """The phases in which a pod uses no resources any more."""
 
 
-def version_of(text: str) -> int:
+def parse_resource_version(text: str) -> int:
     """Return a resourceVersion as a number, or 0 if it is not one."""
     return int(text) if text.isdecimal() and len(text) < 19 else 0
 
 
 @lru_cache(maxsize=1024)
-def resource_named(resource: str, group: str) -> str:
+def qualify_resource(resource: str, group: str) -> str:
     """Return a resource's name, with its group unless it is built in: custom resources and metrics may reuse built-in names."""
     is_own = "." not in group or (group.endswith(".k8s.io") and not group.endswith("metrics.k8s.io"))
     return resource if is_own else f"{resource}.{group}"
 
 
-def resource_of(kind: str, api_version: str) -> str:
+def guess_resource(kind: str, api_version: str) -> str:
     """Return the resource of a kind by the usual rules for plurals, such as `ingresses` for Ingress."""
     name = kind.lower()
     if name.endswith(("s", "x", "ch", "sh")) and name != "endpoints":
@@ -46,7 +46,7 @@ def resource_of(kind: str, api_version: str) -> str:
         name = f"{name[:-1]}ies"
     elif name != "endpoints":
         name += "s"
-    return resource_named(name, api_version.rpartition("/")[0])
+    return qualify_resource(name, api_version.rpartition("/")[0])
 
 
 class Kind(NamedTuple):
@@ -67,11 +67,11 @@ _GROUPS = {
     "scheduling.k8s.io": "PriorityClass",
     "storage.k8s.io": "StorageClass CSINode VolumeAttachment",
 }
-KINDS = {resource_of(name, ""): Kind(name, group) for group, names in _GROUPS.items() for name in names.split()}
+KINDS = {guess_resource(name, ""): Kind(name, group) for group, names in _GROUPS.items() for name in names.split()}
 """By resource, the kinds that rules about controllers read. Secrets and ConfigMaps are not among them: logs should omit them."""
 
 
-def described(resource: str, name: str) -> str:
+def describe_named_object(resource: str, name: str) -> str:
     """Return how messages refer to an object, such as "pods default/web"."""
     return f"{resource} {name.removeprefix('/')}"
 
@@ -167,14 +167,14 @@ class PodSpec(Fields, frozen=True):
     overhead: Quantities | None = None
     resources: Raw = Raw(b"null")
 
-    def total(self, kind: str) -> Amounts:
+    def sum_resources(self, kind: str) -> Amounts:
         """Return the `requests` or `limits` of the pod. The result is shared by all pods of a template."""
-        return _total_in(msgspec.json.encode(msgspec.structs.replace(self, node_name="")), kind)
+        return _sum_encoded_resources(msgspec.json.encode(msgspec.structs.replace(self, node_name="")), kind)
 
 
 @lru_cache(maxsize=4096)
-def _total_in(spec: bytes, kind: str) -> Amounts:
-    return total_of(msgspec.json.decode(spec), kind)
+def _sum_encoded_resources(spec: bytes, kind: str) -> Amounts:
+    return sum_pod_resources(msgspec.json.decode(spec), kind)
 
 
 class PodStatus(Fields, frozen=True):

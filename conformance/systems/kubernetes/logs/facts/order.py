@@ -1,8 +1,8 @@
 """An external merge sort for facts, so that memory does not grow with the size of the logs.
 
-The checker needs the facts of all files in the order of their resourceVersions or end times. `Ordered` collects facts, sorts
-each run of RUN_BYTES, writes it in small batches to a temporary file (`Spill`), and at the end merges the batches. Worker
-processes write to a shared Spill, and send their parent only the positions of their batches.
+The checker needs the facts of all files in the order of their resourceVersions or end times. `ExternalSorter` collects facts,
+sorts each run of RUN_BYTES, writes it in small batches to a temporary file (`Spill`), and at the end merges the batches.
+Worker processes write to a shared Spill, and send their parent only the positions of their batches.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ RUN_BYTES = 16 << 20
 """This many bytes of facts are sorted in memory and written together."""
 FACT_BYTES = 800
 """The size of the Python objects of a fact, without its bodies."""
-BATCH = 200
+FACTS_PER_BATCH = 200
 """This many facts are written and read at a time."""
 
 AnyFact = TypeVar("AnyFact", bound=Fact)
@@ -97,7 +97,7 @@ class _Batch(NamedTuple):
     load: Callable[[], list[Any]]
 
 
-class Ordered(Generic[AnyFact]):
+class ExternalSorter(Generic[AnyFact]):
     """A stable sorter: it takes facts in any order, and can be iterated once in the order of their `field`.
 
     For speed, iteration yields lists of facts. The first `in_memory` bytes of facts are never written to disk.
@@ -151,7 +151,7 @@ class Ordered(Generic[AnyFact]):
     def _take_batches(self) -> list[list[AnyFact]]:
         facts = sorted(self._facts, key=self._key)
         self._facts = []
-        return [facts[start : start + BATCH] for start in range(0, len(facts), BATCH)]
+        return [facts[start : start + FACTS_PER_BATCH] for start in range(0, len(facts), FACTS_PER_BATCH)]
 
     def _add_batch(self, first: Any, load: Callable[[], list[AnyFact]]) -> None:
         self._batches.append(_Batch(first, len(self._batches), load))

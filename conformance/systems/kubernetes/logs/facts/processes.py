@@ -79,13 +79,13 @@ class Processes:
     # The caches are created at the first query, since a worker could not send them to its parent.
     @cached_property
     def roles(self) -> Callable[[int], tuple[Role, ...]]:
-        return cache(self._roles)
+        return cache(self._find_roles)
 
     @cached_property
     def _candidates(self) -> Callable[[str], set[int]]:
         return cache(self._find_candidates)
 
-    def number(self, actor: Actor) -> int:
+    def intern_actor(self, actor: Actor) -> int:
         """Return the number by which requests refer to an actor, and register the actor if it is new."""
         if actor not in self._numbers:
             self._numbers[actor] = len(self.actors)
@@ -120,47 +120,47 @@ class Processes:
             for holder, actors in holders.items():
                 self.holders[lease].setdefault(holder, set()).update(numbers[actor] for actor in actors)
 
-    def identity(self, actor: int) -> str:
+    def make_identity(self, actor: int) -> str:
         """Return a substitute for an actor's holderIdentity, for logs that do not have it."""
         return repr(self.actors[actor]._replace(token="", server=0))
 
-    def role(self, actor: int, lease: str) -> Role | None:
+    def find_role(self, actor: int, lease: str) -> Role | None:
         """Return an actor's role in one election, if it has one."""
         for role in self.roles(actor):
             if role.lease == lease:
                 return role
         return None
 
-    def _roles(self, number: int) -> tuple[Role, ...]:
+    def _find_roles(self, number: int) -> tuple[Role, ...]:
         """Return a role for each election in which an actor's process takes part."""
         if number == NO_ACTOR:
             return ()
         number = self._requesters.get(self.actors[number].token, number)
-        found = {lease: same for lease in self.holders if (same := self._same(number, lease))}
+        found = {lease: same for lease in self.holders if (same := self._find_same_process(number, lease))}
         if not found:  # a standby whose reads of the Lease are not logged
             found = {lease: set() for lease in self.holders if self._is_replica(self.actors[number], lease)}
-        return tuple([self._role(lease, same) for lease, same in found.items()])
+        return tuple([self._build_role(lease, same) for lease, same in found.items()])
 
-    def _role(self, lease: str, same: set[int]) -> Role:
+    def _build_role(self, lease: str, same: set[int]) -> Role:
         identities = frozenset(identity for identity, actors in self.holders[lease].items() if actors & same)
-        is_ambiguous = any(not same <= self._same(candidate, lease) for candidate in same)
+        is_ambiguous = any(not same <= self._find_same_process(candidate, lease) for candidate in same)
         return Role(lease, identities, is_ambiguous, bool(self._candidates(lease) - same))
 
     def _find_candidates(self, lease: str) -> set[int]:
         """Return the electors of a Lease, and those of its readers whose names differ from an elector's only in digits."""
         electors = {actor for actor in self._seen[lease] if (lease, actor) in self._electors}
-        kinds = {_kind(self.actors[elector]) for elector in electors}
-        return {actor for actor in self._seen[lease] if _kind(self.actors[actor]) in kinds}
+        kinds = {_classify_actor(self.actors[elector]) for elector in electors}
+        return {actor for actor in self._seen[lease] if _classify_actor(self.actors[actor]) in kinds}
 
     def _is_replica(self, actor: Actor, lease: str) -> bool:
         others = [self.actors[candidate] for candidate in self._candidates(lease)]
         return actor.product in COMPONENTS and any(_is_same_component(actor, other) for other in others)
 
-    def _same(self, number: int, lease: str) -> set[int]:
+    def _find_same_process(self, number: int, lease: str) -> set[int]:
         """Return the candidates for a Lease that may be the same process as an actor."""
         actor = self.actors[number]
         spans = self._seen[lease]
-        same = {candidate for candidate in self._candidates(lease) if _may_be_one(actor, self.actors[candidate])}
+        same = {candidate for candidate in self._candidates(lease) if _may_be_same_process(actor, self.actors[candidate])}
         on_same_server = [candidate for candidate in same if self.actors[candidate].server == actor.server]
         if not all(len({self.actors[candidate].server for candidate in actors}) == 1 for actors in self.holders[lease].values()):
             return same  # a holder has used several servers
@@ -177,7 +177,7 @@ class Processes:
         return {candidate for candidate in same if not is_elsewhere(candidate)}
 
 
-def _kind(actor: Actor) -> tuple[str, str]:
+def _classify_actor(actor: Actor) -> tuple[str, str]:
     return re.sub(r"\d+", "", actor.user), actor.product
 
 
@@ -188,7 +188,7 @@ def _is_same_component(actor: Actor, candidate: Actor) -> bool:
     return is_controller and actor.product == candidate.product != "" and "scheduler" not in actor.product
 
 
-def _may_be_one(actor: Actor, candidate: Actor) -> bool:
+def _may_be_same_process(actor: Actor, candidate: Actor) -> bool:
     if actor.user == candidate.user and actor.credential and candidate.credential and actor.credential != candidate.credential:
         return False
     return actor.address == candidate.address and _is_same_component(actor, candidate)

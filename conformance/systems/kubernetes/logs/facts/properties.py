@@ -15,7 +15,7 @@ ONE_LEADER = "one_active_leader"
 """The id of the property that both audit logs and the ordinary logs of components can violate."""
 KEPT = 20
 """At most this many violations of a property are reported."""
-SUSPECTED = 1000
+MAX_SUSPECTED = 1000
 """At most this many suspected violations wait for the lines that may confirm them."""
 
 
@@ -244,7 +244,9 @@ class Findings:
         self.found: dict[str, list[Finding]] = defaultdict(list)
         self._suspected: deque[tuple[str, Finding, str]] = deque()
 
-    def violated(self, id_: str, reason: str, *evidence: tuple[int, str], is_certain: Callable[[], bool] = always) -> None:
+    def report_violation(
+        self, id_: str, reason: str, *evidence: tuple[int, str], is_certain: Callable[[], bool] = always
+    ) -> None:
         """Record a violation. It is dropped again if later lines make `is_certain` false."""
         self.checked.add(id_)
         found = self.found[id_]
@@ -253,28 +255,30 @@ class Findings:
         if len(found) < KEPT and is_certain():
             found.append(Finding(reason, evidence, is_certain))
 
-    def suspected(self, id_: str, reason: str, *evidence: tuple[int, str], is_proven: Callable[[], bool], lacks: str) -> None:
+    def report_suspicion(
+        self, id_: str, reason: str, *evidence: tuple[int, str], is_proven: Callable[[], bool], lacks: str
+    ) -> None:
         """Record a violation that later lines may prove.
 
         If none does, the property is unchecked, and `lacks` says what is missing.
         """
         if is_proven():
-            self.violated(id_, reason, *evidence)
+            self.report_violation(id_, reason, *evidence)
             return
         self._suspected.append((id_, Finding(reason, evidence, is_proven), lacks))
-        if len(self._suspected) > SUSPECTED:
-            self._decide()
+        if len(self._suspected) > MAX_SUSPECTED:
+            self._decide_oldest_suspicion()
 
-    def end(self) -> None:
+    def finish(self) -> None:
         """Decide the remaining suspicions after the last fact, and drop the violations that are no longer certain."""
         while self._suspected:
-            self._decide()
+            self._decide_oldest_suspicion()
         for found in self.found.values():
             found[:] = [finding for finding in found if finding.is_certain()]
 
-    def _decide(self) -> None:
+    def _decide_oldest_suspicion(self) -> None:
         id_, (reason, evidence, is_proven), lacks = self._suspected.popleft()
         if is_proven():
-            self.violated(id_, reason, *evidence)
+            self.report_violation(id_, reason, *evidence)
         else:
             self.obstacles.setdefault(id_, f"no {lacks} to tell whether {reason}")

@@ -2,7 +2,7 @@
 
 An audit log and a client's log have different syntax, but a list response or an error status means the same in both. These
 functions turn such parts of the Kubernetes API into facts (facts.py). `Context` holds what readers accumulate across files,
-such as clocks and watch streams, and `Sorted` receives their facts.
+such as clocks and watch streams, and `SortedFacts` receives their facts.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from msgspec import Raw
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Listing, Malformed, Outcome, Request, Scope, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Document, Fields, decode_document, version_of
-from kubeproof.conformance.systems.kubernetes.logs.facts.order import Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Document, Fields, decode_document, parse_resource_version
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
 
@@ -44,17 +44,17 @@ class Context(NamedTuple):
     clocks: Clocks
     streams: Streams
     processes: Processes
-    renewals: Ordered[Outcome]
+    renewals: ExternalSorter[Outcome]
     """The accepted updates of Leases by electors."""
     audited: Audited
 
 
-class Sorted(NamedTuple):
+class SortedFacts(NamedTuple):
     """The facts of all logs: those with versions, the responses without one, and the renewals of the Context."""
 
-    versioned: Ordered[Sighting | Listing]
-    timed: Ordered[Outcome]
-    renewals: Ordered[Outcome]
+    versioned: ExternalSorter[Sighting | Listing]
+    timed: ExternalSorter[Outcome]
+    renewals: ExternalSorter[Outcome]
 
     def add(self, found: Sequence[Fact]) -> None:
         """Add the facts that a reader has returned."""
@@ -62,7 +62,7 @@ class Sorted(NamedTuple):
         self.timed.add([fact for fact in found if type(fact) is Outcome])
 
 
-def document_in(where: str, content: bytes, place: int) -> Document:
+def decode_field(where: str, content: bytes, place: int) -> Document:
     """Decode the field `where` of a line as a Document. Raise Malformed, with the path of the wrong value."""
     try:
         return decode_document(content)
@@ -71,56 +71,56 @@ def document_in(where: str, content: bytes, place: int) -> Document:
         raise Malformed(place, f"{where}{path.removesuffix('`')}: {problem[0].lower()}{problem[1:]}") from None
 
 
-def form_of(document: Document) -> str:
+def get_form(document: Document) -> str:
     """Return the form of an object, or of the items of a list: PARTIAL, or else its apiVersion."""
     return facts.PARTIAL if document.kind.startswith("PartialObjectMetadata") else document.api_version
 
 
-def options_of(uri: str) -> dict[str, str]:
+def parse_query_options(uri: str) -> dict[str, str]:
     """Return the query parameters of a request."""
     return dict(parse_qsl(uri.partition("?")[2])) if "?" in uri else {}
 
 
 def is_dry_run(uri: str) -> bool:
     """Whether a request asks that nothing is stored."""
-    return "dryRun=" in uri and "dryRun" in options_of(uri)
+    return "dryRun=" in uri and "dryRun" in parse_query_options(uri)
 
 
 class _Row(Fields, frozen=True):
     object: Raw = Raw(b"null")
 
 
-_items = msgspec.json.Decoder(list[Raw] | None).decode
-_rows = msgspec.json.Decoder(list[_Row] | None).decode
+_decode_items = msgspec.json.Decoder(list[Raw] | None).decode
+_decode_rows = msgspec.json.Decoder(list[_Row] | None).decode
 
 
-def items_in(raw: Raw, resource: str, place: int, form: str = "") -> list[Sighting]:
+def read_list_items(raw: Raw, resource: str, place: int, form: str = "") -> list[Sighting]:
     """Return a sighting for each item of a list."""
-    return _sightings((_items(raw) if raw else None) or (), resource, place, form)
+    return _make_sightings((_decode_items(raw) if raw else None) or (), resource, place, form)
 
 
 def read_rows(table: Document, resource: str, place: int) -> tuple[list[Sighting], int]:
     """Return the objects in a Table, and the number of its rows. With includeObject=None, rows have no objects."""
-    rows = (_rows(table.rows) if table.rows else None) or ()
-    return _sightings([row.object for row in rows if bytes(row.object) != b"null"], resource, place, ""), len(rows)
+    rows = (_decode_rows(table.rows) if table.rows else None) or ()
+    return _make_sightings([row.object for row in rows if bytes(row.object) != b"null"], resource, place, ""), len(rows)
 
 
-def _sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> list[Sighting]:
+def _make_sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> list[Sighting]:
     sightings = []
     for index, item in enumerate(items):
         content = bytes(item)
-        document = document_in(f"items[{index}]", content, place)
+        document = decode_field(f"items[{index}]", content, place)
         metadata = document.metadata
-        at = version_of(metadata.resource_version)
+        at = parse_resource_version(metadata.resource_version)
         name = f"{metadata.namespace}/{metadata.name}"
         if at:
             sightings.append(
-                Sighting(at, place, facts.LIST, facts.PRESENT, resource, name, metadata.uid, content, form or form_of(document))
+                Sighting(at, place, facts.LIST, facts.PRESENT, resource, name, metadata.uid, content, form or get_form(document))
             )
     return sightings
 
 
-def listed(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighting]:
+def attach_items(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighting]:
     """Link a list with its items, each of which was still the latest version at the list's revision. Return all their facts."""
     listing.items = [(item.name, item.at) for item in items]
     for item in items:
@@ -129,10 +129,10 @@ def listed(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighti
     return [listing, *items]
 
 
-def listing_of(request: Request, resource: str, namespace: str, options: dict[str, str]) -> Listing:
+def make_listing(request: Request, resource: str, namespace: str, options: dict[str, str]) -> Listing:
     """Return a Listing with the revisions that its options allow (Kubernetes, "API concepts: semantics for get and list")."""
     scope = Scope(namespace, options.get("labelSelector", ""), options.get("fieldSelector", ""))
-    wanted = version_of(options.get("resourceVersion", ""))
+    wanted = parse_resource_version(options.get("resourceVersion", ""))
     match = options.get("resourceVersionMatch")
     is_latest = "resourceVersion" not in options and "continue" not in options
     is_exact = match == "Exact" or (match is None and options.get("limit", "0") != "0")
@@ -140,7 +140,7 @@ def listing_of(request: Request, resource: str, namespace: str, options: dict[st
     return Listing(request.at, request.place, resource, None, scope, request if is_latest else None, wanted, newest)
 
 
-def failure(verb: str, code: int, reason: str, message: str, name: str) -> str:
+def classify_failure(verb: str, code: int, reason: str, message: str, name: str) -> str:
     """Return what an error response says about an object, as the result of an Outcome. `name` has no namespace."""
     if not 400 <= code < 500 or code in (408, 499):  # the write may have been committed after the timeout
         return facts.UNKNOWN

@@ -16,40 +16,42 @@ Selection = dict[str, Any]
 """Maps each kept field to None to keep all of it, to a Selection for an object, or to [Selection] for a list of objects."""
 
 
-def _whole(names: str) -> Selection:
+def _keep_whole(names: str) -> Selection:
     return dict.fromkeys(names.split())
 
 
-_CONTAINER = _whole("name image resources restartPolicy")
+_CONTAINER = _keep_whole("name image resources restartPolicy")
 KEPT: Selection = {
-    **_whole("kind apiVersion reason type"),
-    "metadata": _whole(
+    **_keep_whole("kind apiVersion reason type"),
+    "metadata": _keep_whole(
         "name namespace uid resourceVersion generation creationTimestamp deletionTimestamp deletionGracePeriodSeconds "
         "finalizers labels ownerReferences"
     ),
     "spec": {
         "containers": [_CONTAINER],
         "initContainers": [_CONTAINER],
-        **_whole("nodeName schedulerName priorityClassName activeDeadlineSeconds overhead resources"),  # pods
-        **_whole("holderIdentity leaseDurationSeconds acquireTime renewTime leaseTransitions"),  # Leases
-        **_whole("clusterIP clusterIPs type"),  # Services
-        **_whole("taints unschedulable"),  # nodes
-        **_whole("hard scopes scopeSelector"),  # quotas
-        **_whole("finalizers replicas"),  # namespaces, workloads
+        **_keep_whole("nodeName schedulerName priorityClassName activeDeadlineSeconds overhead resources"),  # pods
+        **_keep_whole("holderIdentity leaseDurationSeconds acquireTime renewTime leaseTransitions"),  # Leases
+        **_keep_whole("clusterIP clusterIPs type"),  # Services
+        **_keep_whole("taints unschedulable"),  # nodes
+        **_keep_whole("hard scopes scopeSelector"),  # quotas
+        **_keep_whole("finalizers replicas"),  # namespaces, workloads
     },
     "status": {
-        "conditions": [_whole("type status lastTransitionTime")],
-        **_whole("phase allocatable hard used replicas readyReplicas availableReplicas"),
+        "conditions": [_keep_whole("type status lastTransitionTime")],
+        **_keep_whole("phase allocatable hard used replicas readyReplicas availableReplicas"),
     },
 }
 
 
-def reduced(object_: dict[str, Any], kept: Selection = KEPT) -> dict[str, Any]:
+def reduce_object(object_: dict[str, Any], kept: Selection = KEPT) -> dict[str, Any]:
     """Return an object with only the kept fields."""
-    return {name: value if kept[name] is None else _part(value, kept[name]) for name, value in object_.items() if name in kept}
+    return {
+        name: value if kept[name] is None else _reduce_value(value, kept[name]) for name, value in object_.items() if name in kept
+    }
 
 
-def _part(value: Any, kept: Selection | list[Selection]) -> Any:
+def _reduce_value(value: Any, kept: Selection | list[Selection]) -> Any:
     if isinstance(kept, list):
-        return [_part(item, kept[0]) for item in value] if isinstance(value, list) else None
-    return reduced(value, kept) if isinstance(value, dict) else None
+        return [_reduce_value(item, kept[0]) for item in value] if isinstance(value, list) else None
+    return reduce_object(value, kept) if isinstance(value, dict) else None

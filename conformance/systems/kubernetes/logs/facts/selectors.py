@@ -37,8 +37,11 @@ def matches(content: bytes, labels: str, fields: str) -> bool | None:
     """Whether both selectors match an object; None if that depends on a term that is not understood."""
     value = msgspec.json.decode(content) if fields else _decode_labels(content)
     object_labels = at(value, "metadata", "labels")
-    results = [meets(term, object_labels if isinstance(object_labels, dict) else {}) if term else None for term in _read(labels)]
-    for term in _read(fields):
+    results = [
+        meets(term, object_labels if isinstance(object_labels, dict) else {}) if term else None
+        for term in _parse_selector(labels)
+    ]
+    for term in _parse_selector(fields):
         is_understood = term and term["key"] in _TEXT_FIELDS and len(term["values"]) == 1
         results.append(meets(term, {term["key"]: at(value, *term["key"].split(".")) or ""}) if is_understood else None)
     if False in results:
@@ -47,12 +50,12 @@ def matches(content: bytes, labels: str, fields: str) -> bool | None:
 
 
 @lru_cache(maxsize=1024)
-def _read(selector: str) -> list[Object]:
+def _parse_selector(selector: str) -> list[Object]:
     """Return the terms of a selector as requirements. One that is not understood is empty."""
-    return [_read_term(term.strip()) for term in _TERM.findall(selector)]
+    return [_parse_term(term.strip()) for term in _TERM.findall(selector)]
 
 
-def _read_term(term: str) -> Object:
+def _parse_term(term: str) -> Object:
     if found := _EXISTENCE.fullmatch(term):
         return {"key": found[2], "operator": "DoesNotExist" if found[1] else "Exists", "values": []}
     if found := _COMPARISON.fullmatch(term) or _MEMBERSHIP.fullmatch(term):

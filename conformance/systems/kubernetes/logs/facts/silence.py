@@ -18,7 +18,7 @@ RECONNECT_S = 1.0
 """A watch that resumes within this time counts as one with the previous watch."""
 
 
-class Silences:
+class StallDetector:
     """Follows the streams of one server as their lines are read, and sets `overdue` in each."""
 
     def __init__(self) -> None:

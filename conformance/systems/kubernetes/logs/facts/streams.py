@@ -74,7 +74,7 @@ class Stream:
     @property
     def namespace(self) -> str:
         """The namespace to which the stream is limited, if it is."""
-        return self.declared_namespace or likely_namespace(self.resource, self._namespaces)
+        return self.declared_namespace or guess_namespace(self.resource, self._namespaces)
 
     @property
     def reached(self) -> int:
@@ -122,7 +122,7 @@ class Stream:
             self.is_sorted = True
             self.begin = self.begin or version
 
-    def bookmark(self, event: Sighting) -> None:
+    def take_bookmark(self, event: Sighting) -> None:
         """Check and record a bookmark, which says that all changes up to its version were delivered."""
         self._check(self, BOOKMARK, event)
         if event.at > self.bookmarked:
@@ -131,7 +131,7 @@ class Stream:
         self.begin = self.begin or event.at
         self.is_sorted = True
 
-    def last_of(self, event: Sighting) -> Delivered | None:
+    def find_previous_event(self, event: Sighting) -> Delivered | None:
         """Return the last event for the same object name as this one."""
         key = event.resource, event.name
         return self.objects.get(key) or self.removed.get(key)
@@ -157,7 +157,7 @@ class Stream:
             self.latest = event.at
             self.latest_place = event.place
 
-    def all_spans(self) -> list[Span]:
+    def finish_spans(self) -> list[Span]:
         """End the current span, and return all ranges of versions in which no event may be missing."""
         self._end_span()
         return self.spans
@@ -174,7 +174,7 @@ class Stream:
             self.begin = end
 
 
-def likely_namespace(resource: str, namespaces: set[str]) -> str:
+def guess_namespace(resource: str, namespaces: set[str]) -> str:
     """Return the namespace to which a stream of ConfigMaps or Secrets is probably limited, or "".
 
     Recorders are rarely allowed to read all of these, and every cluster has some in several namespaces.

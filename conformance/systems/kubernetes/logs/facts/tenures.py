@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 
-MARKED = 200
+MAX_LISTED_WRITES = 200
 """This many writes of a former leader are kept with their lines. The others are only counted."""
 
 
@@ -54,11 +54,11 @@ class Unfenced:
         self.latest = max(self.latest, line.time)
         if all(known.time != line.time for known in self.writes):
             self.count += 1
-            if len(self.writes) < MARKED:
+            if len(self.writes) < MAX_LISTED_WRITES:
                 self.writes[line] = what
 
 
-def writing(verb: str, what: str) -> str:
+def phrase_write(verb: str, what: str) -> str:
     """Return a write as a verb phrase, such as "patches pods default/web".
 
     A generated name is only in the body of the response. Without it, the phrase is like "creates pods in default".

@@ -65,7 +65,7 @@ class RecordedStore(Store):
         """Whether the logs have the creation of a namespace, an owner or a node, or that of the cluster."""
         return (index, value) in self._created or (IN, "kube-system") in self._created
 
-    def doubt(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
+    def mark_unknown(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
         """Mark an object as unknown in all states before the one with the number `until`."""
         if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
             return  # nothing is known of this kind
@@ -79,12 +79,12 @@ class RecordedStore(Store):
             if is_new:
                 self._new[kind].add(key)
 
-    def doubt_all(self) -> None:
+    def mark_all_unknown(self) -> None:
         """Mark as unknown all objects that are known only from audit logs."""
         self._created.clear()
         for kind in self.latest.keys() - self.listed:
             for key in [key for key, version in self.latest[kind].items() if version.write.new]:
-                self.doubt(kind, key)
+                self.mark_unknown(kind, key)
 
     def is_unknown(self, kind: str, key: Key) -> bool:
         """Whether the latest version of an object is unknown."""
@@ -150,7 +150,7 @@ class Completeness:
             self._last_common = revision
         if self._first == inf and now > begin:
             self._first = revision
-            self._store.doubt_all()
+            self._store.mark_all_unknown()
 
     def note_gap(self, now: float) -> None:
         """Narrow the complete range, because an object has changed without a logged request."""

@@ -20,7 +20,7 @@ from msgspec import Struct
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED, REDUCED, Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Object, described
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Object, describe_named_object
 
 TOO_FEW_VERSIONS = "the logs have fewer than two lines with a resourceVersion"
 REMEMBERED = 20_000
@@ -108,7 +108,7 @@ class Version(Struct, gc=False, eq=False):
     @property
     def what(self) -> str:
         """The object in a sentence."""
-        return described(self.life.resource, self.life.name)
+        return describe_named_object(self.life.resource, self.life.name)
 
     @property
     def exists(self) -> bool:
@@ -126,7 +126,7 @@ class Version(Struct, gc=False, eq=False):
         return self.before is not None and self.before.until >= self.at - 1
 
 
-class During(NamedTuple):
+class VersionsInWindow(NamedTuple):
     """The versions that a name had in a window, the oldest first. They `are_all` if it certainly had no other."""
 
     versions: list[Version]
@@ -181,7 +181,7 @@ class History:
         known = None
         if before is None:
             self._names[resource, name.partition("/")[0]][name] = None
-            life = self._life_of(version)
+            life = self._find_life(version)
         else:
             write = version.write
             # Try to prove that no version is missing in between: by this write's precondition, or by the coverage of the logs.
@@ -189,9 +189,9 @@ class History:
                 if write is not None and write.expected == before.at and write.verb != "delete":
                     before.until = at - 1
                 elif self._gap <= before.until or self.coverage.namespaces or self.coverage.is_total:
-                    self.lasted(before, at - 1)
+                    self.has_lasted(before, at - 1)
             before.next_at = at
-            life = before.life if life.uid == before.life.uid != "" else self._life_of(version)
+            life = before.life if life.uid == before.life.uid != "" else self._find_life(version)
             if life is not before.life:
                 self.retire(before.life)
             else:
@@ -225,7 +225,7 @@ class History:
         self.count += 1
         self._recent.append(version)
 
-    def _life_of(self, version: Version) -> Life:
+    def _find_life(self, version: Version) -> Life:
         new = version.life
         before = version.before
         if before is not None and before.exists and version.is_direct and not (new.uid and before.life.uid):
@@ -270,13 +270,13 @@ class History:
             self._forgotten = max(self._forgotten, old[-1].at)
             self.clocks.forget(self._recent[0].at)
 
-    def live(self, resource: str, namespace: str = "") -> Iterator[Version]:
+    def iter_live(self, resource: str, namespace: str = "") -> Iterator[Version]:
         """Return the latest versions of the objects that are not retired, in one namespace or in all."""
         latest = self.latest[resource]
         names = self._names.get((resource, namespace), ()) if namespace else latest
         return (latest[name] for name in list(names) if name in latest and not latest[name].life.is_retired)
 
-    def lasted(self, version: Version, revision: int) -> bool:
+    def has_lasted(self, version: Version, revision: int) -> bool:
         """Whether a version was certainly still the latest at an already appended revision. If so, this advances its `until`."""
         if version.until >= revision:
             return True
@@ -289,9 +289,11 @@ class History:
             return True
         return False
 
-    def outlasted(self, version: Version, revision: int) -> bool:
-        """Whether `lasted` is true, or a read that started after the revision has returned this version."""
-        return self.lasted(version, revision) or (version.read is not None and self.clocks.window(version.read).first >= revision)
+    def has_outlasted(self, version: Version, revision: int) -> bool:
+        """Whether `has_lasted` is true, or a read that started after the revision has returned this version."""
+        return self.has_lasted(version, revision) or (
+            version.read is not None and self.clocks.find_window(version.read).first >= revision
+        )
 
     def note_list(self, resource: str, at: int) -> None:
         """Record that a list at a revision has contained all objects of a resource."""
@@ -307,7 +309,7 @@ class History:
         listed = self._listed_at.get(resource)
         return listed is not None and listed <= first and self.coverage.covers(resource, "", listed, last)
 
-    def versions(self, resource: str, name: str, first: int) -> list[Version]:
+    def list_versions_since(self, resource: str, name: str, first: int) -> list[Version]:
         """Return the known versions under a name, oldest first, starting with the one that it had at the revision `first`."""
         versions = []
         version = self.latest[resource].get(name)
@@ -316,25 +318,27 @@ class History:
             version = version.before if version.at > first else None
         return versions[::-1]
 
-    def during(self, resource: str, name: str, first: int, last: int | None) -> During:
+    def find_versions_during(self, resource: str, name: str, first: int, last: int | None) -> VersionsInWindow:
         """Return the versions under a name between two revisions, and whether these are certainly all."""
-        versions = self.versions(resource, name, first)
+        versions = self.list_versions_since(resource, name, first)
         if last is None or last < first:
-            return During(versions, False)
+            return VersionsInWindow(versions, False)
         versions = [version for version in versions if version.at <= last]
         has_start = bool(versions) and versions[0].at <= first
         if not has_start and not (first >= self._forgotten and self.knows_all(resource, first, last)):
-            return During(versions, False)
-        return During(versions, all(self.lasted(version, min(last, (version.next_at or last + 1) - 1)) for version in versions))
+            return VersionsInWindow(versions, False)
+        return VersionsInWindow(
+            versions, all(self.has_lasted(version, min(last, (version.next_at or last + 1) - 1)) for version in versions)
+        )
 
-    def window(self, request: Request) -> Window:
+    def find_window(self, request: Request) -> Window:
         """Return the range of revisions in which a request took effect."""
-        window = self.clocks.window(request)
+        window = self.clocks.find_window(request)
         if window.after is None and self._forgotten > 0:
             self.too_late += 1
         return window
 
-    def lose(self, time: float) -> None:
+    def note_lost_write(self, time: float) -> None:
         """Record that the store had lost a write by this time."""
         self.lost_at = min(self.lost_at or time, time)
 
@@ -342,10 +346,10 @@ class History:
         """Whether versions follow from each other up to a time. After a restore they follow from older ones."""
         return self.lost_at is None or time < self.lost_at - CLOCKS_DIFFER_S
 
-    def go_back(self, time: float) -> None:
+    def note_restore(self, time: float) -> None:
         """Record that the store was restored before this time, and issues versions for a second time."""
         self.went_back_at = min(self.went_back_at or time, time)
-        self.clocks.go_back()
+        self.clocks.note_reused_versions()
 
 
 def is_first_step_of_deletion(version: Version) -> bool:

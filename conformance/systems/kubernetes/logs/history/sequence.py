@@ -96,7 +96,7 @@ class Sequencer:
         heappush(self._outcomes, (outcome.request.began, next(self._numbers), outcome))
         self._by_name.setdefault((outcome.resource, outcome.name), []).append(outcome)
 
-    def later(self, call: Callable[[], object]) -> None:
+    def defer(self, call: Callable[[], object]) -> None:
         """Call a function when the versions that were taken so far are added."""
         if not self._waiting:
             call()
@@ -105,7 +105,7 @@ class Sequencer:
         else:
             self._waiting[-1].calls.append(call)
 
-    def end(self) -> None:
+    def finish(self) -> None:
         """Release everything that is still buffered."""
         while self._waiting:
             self._add_next()

@@ -19,18 +19,18 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described, resource_of
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, guess_resource
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
-from kubeproof.conformance.systems.kubernetes.logs.history.writes import Writes
+from kubeproof.conformance.systems.kubernetes.logs.history.writes import WriteReconstructor
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS, Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 
 LAG_S = 5.0
@@ -49,12 +49,12 @@ def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
     """Return the actors of a rule that may have made a write. A workload's controller creates only what that workload owns."""
     if not write.creates:
         return [*rule.actors]
-    kinds = {resource_of(owner.get("kind", ""), "") for owner in owners(write.new)}
+    kinds = {guess_resource(owner.get("kind", ""), "") for owner in owners(write.new)}
     return [actor for actor in rule.actors if actor not in WORKLOADS or WORKLOADS[actor] in kinds]
 
 
 @cache
-def _lack_of(kind: str) -> str:
+def _describe_missing(kind: str) -> str:
     return f"the logs lack {kind} that were created earlier, or bodies of writes: add `kubeproof record kubernetes --all-fields`"
 
 
@@ -113,7 +113,7 @@ class Tallies:
         self._store = RecordedStore(audited)
         flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
-        self._writes = Writes(clocks, self._cluster, self._check, self._skip)
+        self._writes = WriteReconstructor(clocks, self._cluster, self._check, self._skip)
         self._tallies = {rule.id: Tally() for rule in settings.rules}
         self._renewed: dict[str, float] = {}
         self._disturbed_until = self._horizon = self._passed = 0.0
@@ -161,11 +161,11 @@ class Tallies:
         self._store.consulted = tally.kinds
         try:
             finding = rule.holds(write, self._cluster)
-            is_slow = is_violated(finding) and self._cluster.is_of_slow_pass(write)
+            is_slow = is_violated(finding) and self._cluster.is_from_slow_sync(write)
         except Unrecorded as missing:
-            tally.skipped[_lack_of(str(missing))] += 1
+            tally.skipped[_describe_missing(str(missing))] += 1
             return
-        except UNREADABLE:
+        except MALFORMED_OBJECT_ERRORS:
             tally.skipped["objects lack fields that an API server would have filled in, or have invalid ones"] += 1
             return
         if finding is None:
@@ -181,11 +181,13 @@ class Tallies:
             tally.skipped["a deletion was in flight, and only a recorded watch tells when it took effect"] += 1
         elif is_slow:
             tally.skipped["a workload's observedGeneration was behind for longer than the lag; raise --cache-lag"] += 1
-        elif len(tally.suspects) < SUSPECTED:
+        elif len(tally.suspects) < MAX_SUSPECTED:
             first = self._store.revision or tally.first
             sentence = describe(finding, write)
             about = self._find_line(finding.about)
-            tally.suspects.append(Suspect(sentence, place, write.actor, write.time, first, self._revision, self._age_s(), about))
+            tally.suspects.append(
+                Suspect(sentence, place, write.actor, write.time, first, self._revision, self._compute_current_lag_s(), about)
+            )
 
     def _are_watched(self, kinds: Iterable[str]) -> bool:
         return all(self._coverage.covers(kind, "", self._revision - 1, self._revision) for kind in kinds)
@@ -194,14 +196,14 @@ class Tallies:
         if not value or (line := self._store.find_line(value)) is None:
             return []
         place, kind = line
-        what = described(kind, f"{namespace(value)}/{name(value)}")
+        what = describe_named_object(kind, f"{namespace(value)}/{name(value)}")
         return [(place, f"{what} at resourceVersion {value['metadata'].get('resourceVersion')}")]
 
     def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
         for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
-            self._tallies[id_].skipped[_lack_of(kind)] += 1
+            self._tallies[id_].skipped[_describe_missing(kind)] += 1
 
-    def _age_s(self) -> float:
+    def _compute_current_lag_s(self) -> float:
         return max(self.lag_s, self._cluster.now - self._horizon) if self._cluster.now < self._disturbed_until else self.lag_s
 
     def _pass_time(self, now: float) -> None:

@@ -17,9 +17,9 @@ from collections.abc import Callable, Sequence
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, version_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.history.decoding import decode_version
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Completeness, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Vanished
@@ -36,7 +36,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
     UPDATES,
     Write,
 )
-from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE
+from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS
 from kubeproof.impl.apiserver.messages import Request
 
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
@@ -53,7 +53,7 @@ _EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DE
 """The changes that the result of an Outcome implies."""
 
 
-class Writes:
+class WriteReconstructor:
     """Adds writes to a history, and gives each to `check` with its line.
 
     `skip` gets the kind, the actor and the possible changes of a write whose object is unknown.
@@ -84,7 +84,7 @@ class Writes:
         self._history.now = version.time
         try:
             self._add_version(version, version.request)
-        except UNREADABLE:
+        except MALFORMED_OBJECT_ERRORS:
             self._note_unreadable(version.resource, version.name)
 
     def take_outcome(self, outcome: Outcome, time: float) -> None:
@@ -92,36 +92,36 @@ class Writes:
         self._history.now = time
         try:
             self._infer(outcome)
-        except UNREADABLE:
+        except MALFORMED_OBJECT_ERRORS:
             self._note_unreadable(outcome.resource, outcome.name)
 
     def take_absence(self, absent: Vanished) -> None:
         """Remove an object whose deletion is in no log."""
-        key = _key(absent.name)
-        old = self._latest(absent.resource, key)
+        key = _split_name(absent.name)
+        old = self._get_latest(absent.resource, key)
         if old is not None and uid(old) == absent.uid:
-            self._remove_unseen(absent.resource, key, old, is_watched=False)
+            self._remove_unlogged(absent.resource, key, old, is_watched=False)
 
     def _note_unreadable(self, kind: str, name: str) -> None:
         """Skip an object that cannot be decoded. The logs stay valid, since other properties need fewer fields."""
-        self._store.doubt(kind, _key(name), is_new=True)
+        self._store.mark_unknown(kind, _split_name(name), is_new=True)
         self._skip_request(kind, None)
 
     def _infer(self, outcome: Outcome) -> None:
-        key = _key(outcome.name)
-        old = self._latest(outcome.resource, key)
+        key = _split_name(outcome.name)
+        old = self._get_latest(outcome.resource, key)
         if outcome.result == facts.ACCEPTED:  # the audit policy omits its bodies
             self._skip_request(outcome.resource, outcome.request)
-            self._store.doubt(outcome.resource, key, is_new=outcome.request.verb == "create")
+            self._store.mark_unknown(outcome.resource, key, is_new=outcome.request.verb == "create")
         elif outcome.result == facts.UNKNOWN:
             if old is not None:
-                self._store.doubt(outcome.resource, key)
+                self._store.mark_unknown(outcome.resource, key)
         elif old is None:
             if key not in self._store.latest[outcome.resource]:  # otherwise a concurrent deletion has removed it
                 self._skip(outcome.resource, outcome.request.sender, _EFFECTS[outcome.result])
         elif outcome.uid in ("", uid(old)):
             self._inferred[uid(old)] = outcome  # even the eviction of a terminating pod adds a condition
-            if (new := _with_effect(old, outcome)) is not old:
+            if (new := _apply_outcome(old, outcome)) is not old:
                 self._add(outcome.resource, old, new, outcome.request, outcome.request.place)
                 if outcome.result != facts.BOUND:
                     self.deleting_until = max(self.deleting_until, outcome.ended)
@@ -129,13 +129,13 @@ class Writes:
     def _add_version(self, version: Changed, request: facts.Request | None) -> None:
         """Add a version as a creation, as a change of a known object, or as the first sighting of an older object."""
         kind = version.resource
-        key = _key(version.name)
+        key = _split_name(version.name)
         old = None
         self.completeness.pass_version(version.at, version.time)
         if latest := self._store.latest[kind].get(key):
             old = latest.write.new
         if old is not None and version.uid not in ("", old["metadata"]["uid"]):
-            self._remove_unseen(kind, key, old, is_watched=version.is_watched)
+            self._remove_unlogged(kind, key, old, is_watched=version.is_watched)
             old = None
         if old is None and self._was_added(version):
             return  # its removal was inferred too early
@@ -158,7 +158,7 @@ class Writes:
         """Whether the history has had an earlier version of this object, even if it has forgotten that."""
         if (version.resource, version.uid) in self._store.keys:
             return True
-        return version.follows_whole and not self._store.is_unknown(version.resource, _key(version.name))
+        return version.follows_whole and not self._store.is_unknown(version.resource, _split_name(version.name))
 
     def _add_change(self, version: Changed, request: facts.Request | None, old: Object, new: Object | None) -> None:
         """Add the write that turns a known object into its next version, and find the request that has made it."""
@@ -171,7 +171,7 @@ class Writes:
             if (rival.verb == "delete") == is_deletion:
                 request = rival
         inferred = self._inferred.pop(old["metadata"]["uid"], None)
-        if inferred and new and (later := _with_effect(new, inferred)) is not new:
+        if inferred and new and (later := _apply_outcome(new, inferred)) is not new:
             # This version precedes the write that was inferred. Caches may have it, and that write's version is still to come.
             self._history.add(
                 Write(request.sender if request else "", kind, old, new, revision=version.at, time=self._history.now)
@@ -186,10 +186,12 @@ class Writes:
             self._add(kind, old, new, outcome.request, version.place, version.at, outcome.result != facts.UNKNOWN)
             return
         if not version.is_watched and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
-            if version_of(old["metadata"].get("resourceVersion", "")) < self._begin:  # it may have changed before the logs start
-                self._store.doubt(kind, _key(name), self._history.count + 1)
+            if (
+                parse_resource_version(old["metadata"].get("resourceVersion", "")) < self._begin
+            ):  # it may have changed before the logs start
+                self._store.mark_unknown(kind, _split_name(name), self._history.count + 1)
             else:
-                self._note_gap(kind, _key(name))
+                self._note_gap(kind, _split_name(name))
         if request is None and inferred:  # it was checked when it was inferred
             self._history.add(Write("", kind, old, new, revision=version.at, time=self._history.now))
         else:
@@ -201,15 +203,15 @@ class Writes:
         A response may say what.
         """
         kind = version.resource
-        key = _key(version.name)
+        key = _split_name(version.name)
         outcomes = version.outcomes
         for outcome in [candidate for candidate in outcomes if candidate.result in _EFFECTS]:
-            if old and not request and (new := _with_effect(old, outcome) or _marked(old, outcome, 0)) is not old:
+            if old and not request and (new := _apply_outcome(old, outcome) or _mark_deleted(old, outcome, 0)) is not old:
                 self._add(kind, old, new, outcome.request, outcome.request.place, version.at)
                 return
         if old and request and request.verb == "delete":
             return  # the next version is its removal
-        self._store.doubt(kind, key, is_new=version.change == facts.ADDED)
+        self._store.mark_unknown(kind, key, is_new=version.change == facts.ADDED)
         if request is not None or outcomes:
             self._skip_request(kind, request or outcomes[0].request)
         elif version.is_watched and kind in KINDS:  # etcd also has keys that are no objects
@@ -218,7 +220,7 @@ class Writes:
     def _add_first(self, version: Changed, request: facts.Request | None, new: Object | None) -> None:
         """Add the first known version of an object that is older than the logs, or whose creation they lack."""
         kind = version.resource
-        key = _key(version.name)
+        key = _split_name(version.name)
         if request is not None or version.is_watched:
             self._skip_request(kind, request)
         should_be_known = kind in self._store.listed or self._store.is_created(IN, key[0])
@@ -227,7 +229,7 @@ class Writes:
         if new is not None:
             self._history.add(Write("", kind, None, new, revision=version.at, time=self._history.now))
         if request is not None or self._store.is_unknown(kind, key):
-            self._store.doubt(kind, key, self._history.count)
+            self._store.mark_unknown(kind, key, self._history.count)
 
     def _add(
         self,
@@ -256,7 +258,7 @@ class Writes:
         elif new is None:
             self._inferred.pop(uid(old), None)
         if store.is_unknown(kind, key):
-            store.doubt(kind, key, history.count)
+            store.mark_unknown(kind, key, history.count)
             self._skip(kind, write.actor, (write.change,))
         else:
             self._check(write, place)
@@ -265,10 +267,10 @@ class Writes:
         """Return the actor of a write that no audit log has, if only one is possible, or else ""."""
         if write.change == BINDS and at(write.new, "spec", "schedulerName") == "default-scheduler":
             return SCHEDULER
-        return "kube-apiserver" if write.new is None and self._begin and _goes_without_request(write.kind) else ""
+        return "kube-apiserver" if write.new is None and self._begin and _is_deleted_by_server(write.kind) else ""
 
-    def _remove_unseen(self, kind: str, key: Key, old: Object, is_watched: bool) -> None:
-        if not is_deleted(old) and not is_watched and not _goes_without_request(kind):
+    def _remove_unlogged(self, kind: str, key: Key, old: Object, is_watched: bool) -> None:
+        if not is_deleted(old) and not is_watched and not _is_deleted_by_server(kind):
             self._note_gap(kind, key)
         self._inferred.pop(uid(old), None)
         self._history.add(Write("", kind, old, None, time=self._history.now))
@@ -282,24 +284,24 @@ class Writes:
     def _note_gap(self, kind: str, key: Key) -> None:
         if self._begin and not self._store.is_unknown(kind, key):
             self.completeness.note_gap(self._history.now)
-        self._store.doubt(kind, key, self._history.count + 1)
+        self._store.mark_unknown(kind, key, self._history.count + 1)
 
-    def _latest(self, kind: str, key: Key) -> Object | None:
+    def _get_latest(self, kind: str, key: Key) -> Object | None:
         version = self._store.latest[kind].get(key)
         return version.write.new if version else None
 
 
-def _key(name: str) -> Key:
+def _split_name(name: str) -> Key:
     namespace, _, own = name.partition("/")
     return namespace, own
 
 
-def _goes_without_request(kind: str) -> bool:
+def _is_deleted_by_server(kind: str) -> bool:
     """Whether API servers delete such objects by themselves: with their Service, or their CustomResourceDefinition."""
     return kind == "endpoints" or "." in kind
 
 
-def _with_effect(value: Object, outcome: Outcome) -> Object | None:
+def _apply_outcome(value: Object, outcome: Outcome) -> Object | None:
     """Return an object after a request without a version in its response; the same object if it has that effect already."""
     if outcome.result == facts.BOUND:
         return value if node_of(value) else value | {"spec": value.get("spec", {}) | {"nodeName": outcome.node}}
@@ -307,12 +309,12 @@ def _with_effect(value: Object, outcome: Outcome) -> Object | None:
     if outcome.result == facts.REMOVED or (outcome.resource == "pods" and not is_running and not finalizers(value)):
         return None
     if not is_running:
-        return _marked(value, outcome, 0)
-    return _marked(value, outcome, at(value, "spec", "terminationGracePeriodSeconds") or 0)
+        return _mark_deleted(value, outcome, 0)
+    return _mark_deleted(value, outcome, at(value, "spec", "terminationGracePeriodSeconds") or 0)
 
 
-def _marked(value: Object, outcome: Outcome, grace_s: int) -> Object:
-    marks = {"deletionTimestamp": time_text(outcome.ended + grace_s), "deletionGracePeriodSeconds": grace_s}
+def _mark_deleted(value: Object, outcome: Outcome, grace_s: int) -> Object:
+    marks = {"deletionTimestamp": format_timestamp(outcome.ended + grace_s), "deletionGracePeriodSeconds": grace_s}
     return value if is_deleted(value) else value | {"metadata": value["metadata"] | marks}
 
 
@@ -339,7 +341,7 @@ def _make_request(verb: str, subresource: str) -> Request:
 def _is_explained(version: Changed, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool) -> bool:
     """Whether the request alone can have turned `old` into `new`. If not, the logs lack a write in between."""
     if request is None:
-        return is_inferred or (new is None and _goes_without_request(version.resource))
+        return is_inferred or (new is None and _is_deleted_by_server(version.resource))
     if request.verb == "update" and request.expected and not is_inferred:
         return bool(old["metadata"].get("resourceVersion") == str(request.expected))
     if request.verb == "delete" or new is None:

@@ -12,13 +12,13 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, mark_of
-from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting, short_lease
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span, shorten_lease_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import FAILED, Kind
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import witnesses
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import find_leader_witnesses
 
 PAUSE_S = 600.0
 """Attempts with a longer pause between them belong to two outages."""
@@ -26,9 +26,9 @@ PAUSE_S = 600.0
 
 def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
     """Draw each member's repeatedly failing campaigns. A single failure is only a split vote, or the end of a log."""
-    won = {witness.term for witness in witnesses(cluster)}
+    won = {witness.term for witness in find_leader_witnesses(cluster)}
     for member, processes in cluster.members.items():
-        name = cluster.name(member)
+        name = cluster.name_member(member)
         entries = [entry for process in processes for entry in process.entries]
         highest = max(entry.term or 0 for entry in entries)
         for lines, end in _find_campaigns(entries, won):
@@ -49,7 +49,7 @@ def _draw_jumps(name: str, entries: Iterable[Entry], won: Collection[int], timel
         is_jump = (later.term or 0) > (earlier.term or 0) + 1
         if is_jump and (later.kind, later.other) == (Kind.ROLE, "follower") and later.term not in won:
             what = f"{name} jumps from term {earlier.term} to term {later.term}, which has no leader in these logs"
-            timeline.add(name, mark_of(later, Weight.FAULT, what))
+            timeline.add(name, make_mark(later, Weight.FAULT, what))
 
 
 def _find_campaigns(entries: Iterable[Entry], won: Collection[int]) -> Iterator[tuple[list[Entry], Entry | None]]:
@@ -85,10 +85,10 @@ def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Time
         return
     first = run[0]
     last = end if end is not None and end.time - run[-1].time < PAUSE_S else run[-1]
-    duration = lasting(last.time - first.time)
+    duration = format_time_span(last.time - first.time)
     times = f"campaigns {count:,} times in {duration}" if count > 1 else "campaigns"
     outcome = "is without a leader until the last one ends" if last is end else "is still without a leader: no election succeeds"
-    timeline.add(name, mark_of(first, Weight.LEADER, f"{name} {times} and {outcome}"))
+    timeline.add(name, make_mark(first, Weight.LEADER, f"{name} {times} and {outcome}"))
     timeline.add(name, Band(first.time, last.time, "gap", f"campaigns for {duration}", (first.log.path, first.line)))
 
 
@@ -120,16 +120,16 @@ def _draw_errors(
 ) -> None:
     first = run[0]
     last = run[-1]
-    what = f"Lease {short_lease(lease)}" if lease else "its Lease"
+    what = f"Lease {shorten_lease_name(lease)}" if lease else "its Lease"
     # The log may start while the process is leader, which only its later failure to renew tells.
     is_held |= any(belief.first.log is first.log and belief.first.time <= first.time <= belief.last.time for belief in beliefs)
     if is_held or len(run) < 3:
         repeats = f" ({describe_repeats(run)})" if len(run) > 1 else ""
-        timeline.add(name, mark_of(first, Weight.HINT, f"{name} cannot read or update {what}{repeats}"))
+        timeline.add(name, make_mark(first, Weight.HINT, f"{name} cannot read or update {what}{repeats}"))
         return
     sentence = f"{name} cannot acquire {what}: its requests fail {describe_repeats(run)}"
     earlier = [belief for belief in beliefs if belief.first.time <= last.time]
     if not earlier or (earlier[-1].is_given_up and earlier[-1].last.time <= last.time):
         sentence += ", and these logs have no leader by then"
-    timeline.add(name, mark_of(first, Weight.LEADER, sentence))
+    timeline.add(name, make_mark(first, Weight.LEADER, sentence))
     timeline.add(name, Band(first.time, last.time, "gap", f"cannot acquire {what}", (first.log.path, first.line)))

@@ -11,8 +11,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import AT_ONCE_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
@@ -32,11 +32,11 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
             if entry.kind in _FAILURES and not _is_echo(entry, previous):
                 failures[name, _describe_failure(entry, is_temporary=entry in temporary)].append(entry)
             elif entry.kind is Kind.TEMPORARY and not (previous and previous.kind is Kind.TEMPORARY):
-                timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} starts a temporary etcd on a copy of its data"))
+                timeline.add(name, make_mark(entry, Weight.DRAWN, f"{name} starts a temporary etcd on a copy of its data"))
             elif entry.kind is Kind.FORCED and entry not in temporary:
-                timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} is restarted with --force-new-cluster"))
+                timeline.add(name, make_mark(entry, Weight.FAULT, f"{name} is restarted with --force-new-cluster"))
             elif entry.kind is Kind.HINT and entry not in temporary:
-                timeline.add(name, mark_of(entry, Weight.HINT, f"{name} {_describe_hint(entry)}"))
+                timeline.add(name, make_mark(entry, Weight.HINT, f"{name} {_describe_hint(entry)}"))
             previous = entry
         for (name, what), repeats in failures.items():
             for run in split_runs(repeats, CRASH_LOOP_S):
@@ -45,7 +45,7 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
 
 def _is_echo(entry: Entry, previous: Entry | None) -> bool:
     """Whether a line only repeats the previous failure. Go prints a panic again after the logger has."""
-    if previous is None or entry.kind is Kind.EXITS or entry.time - previous.time >= AT_ONCE_S:
+    if previous is None or entry.kind is Kind.EXITS or entry.time - previous.time >= SIMULTANEOUS_S:
         return False
     return previous.kind in _FAILURES and previous.hint == entry.hint
 
@@ -53,13 +53,13 @@ def _is_echo(entry: Entry, previous: Entry | None) -> bool:
 def _draw_failures(name: str, what: str, run: Sequence[Entry], wrong: Collection[Entry], timeline: Timeline) -> None:
     first, *others = run
     if others:
-        timeline.add(name, mark_of(first, Weight.CRASH, f"{name} {what} ({describe_repeats(run)})"))
+        timeline.add(name, make_mark(first, Weight.CRASH, f"{name} {what} ({describe_repeats(run)})"))
     elif first.kind is Kind.EXITS:
-        timeline.add(name, mark_of(first, Weight.FAULT, f"{name} {what}"))
+        timeline.add(name, make_mark(first, Weight.FAULT, f"{name} {what}"))
     elif first.kind is not Kind.DAMAGED or first not in wrong:
-        timeline.add(name, mark_of(first, Weight.CRASH, f"{name} {what}"))
+        timeline.add(name, make_mark(first, Weight.CRASH, f"{name} {what}"))
     for entry in others:
-        timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} {what}"))
+        timeline.add(name, make_mark(entry, Weight.DRAWN, f"{name} {what}"))
 
 
 def _describe_failure(entry: Entry, *, is_temporary: bool) -> str:

@@ -13,10 +13,10 @@ from itertools import pairwise
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure, Unfenced
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Place, Timeline, Weight, mark_of
-from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting, short_lease
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Place, Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span, shorten_lease_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief, overlaps
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief, find_overlapping_beliefs
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
@@ -27,8 +27,8 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
 
     If the Lease `is_audited`, the audit log tells better who has acquired it.
     """
-    lease = short_lease(beliefs[0].lease)
-    overlapping = dict(overlaps(beliefs))
+    lease = shorten_lease_name(beliefs[0].lease)
+    overlapping = dict(find_overlapping_beliefs(beliefs))
     for index, belief in enumerate(beliefs):
         name = belief.name
         first = belief.first
@@ -39,7 +39,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         if previous and previous.name != name:
             what += f" from {previous.name}"
         if previous is not None and previous.is_given_up and previous.last.time < first.time:
-            gap = f"at least {lasting(first.time - previous.last.time)} without a leader"
+            gap = f"at least {format_time_span(first.time - previous.last.time)} without a leader"
             what += f", after {gap}"
             if not is_audited:
                 timeline.add(
@@ -48,7 +48,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         elif previous is not None and previous.last.time <= first.time and previous.name != name:
             what += ", whose log does not say when it gave the Lease up"
         if first.kind is Kind.ACQUIRES:
-            timeline.add(name, mark_of(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
+            timeline.add(name, make_mark(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
         # A holder that has logged no end has held the Lease until its successor acquired it, at most.
         ends = []
         if belief.restart:
@@ -64,43 +64,43 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         timeline.add(name, Band(first.time, end, "leader", label, (first.log.path, first.line)))
         if successor := overlapping.get(belief):
             timeline.add(name, Band(end, last.time, "former", f"stale leader of Lease {lease}", (last.log.path, last.line)))
-            after = f"{lasting(last.time - successor.first.time)} after {successor.name} has acquired it"
+            after = f"{format_time_span(last.time - successor.first.time)} after {successor.name} has acquired it"
             what = f"{name} does not give up Lease {lease} until {after}: it was paused or stalled"
-            timeline.add(name, mark_of(last, Weight.WRONG if last in wrong else Weight.LEADER, what))
+            timeline.add(name, make_mark(last, Weight.WRONG if last in wrong else Weight.LEADER, what))
         elif belief.is_given_up:
             how = "is shut down while it holds" if last.kind is Kind.STOPS else "fails to renew"
-            timeline.add(name, mark_of(last, Weight.FAULT, f"{name} {how} Lease {lease}"))
+            timeline.add(name, make_mark(last, Weight.FAULT, f"{name} {how} Lease {lease}"))
         if belief.restart is not None:
-            timeline.add(name, mark_of(belief.restart, Weight.DRAWN, f"{name} restarts"))
+            timeline.add(name, make_mark(belief.restart, Weight.DRAWN, f"{name} restarts"))
 
 
 def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
     """Add the holders of one Lease, each from its first renewal to its last."""
-    lease = short_lease(tenures[0].lease)
+    lease = shorten_lease_name(tenures[0].lease)
     for previous, tenure in pairwise([None, *[period for period in tenures if period.holder]]):
         assert tenure is not None
-        name = _lane(tenure.holder, lease)
+        name = _name_lane(tenure.holder, lease)
         first = tenure.first
         what = f"{name} holds Lease {lease}"
         if previous is not None:
-            gap = f"{lasting(max(0.0, first.time - previous.last.time))} without a renewal"
+            gap = f"{format_time_span(max(0.0, first.time - previous.last.time))} without a renewal"
             timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
-            what = f"{name} acquires Lease {lease} from {_host(previous.holder)}, after {gap}"
+            what = f"{name} acquires Lease {lease} from {_strip_uuid(previous.holder)}, after {gap}"
         timeline.add(name, Band(first.time, tenure.last.time, "leader", f"Lease {lease}", place(first.place)))
         timeline.add(name, Mark(first.time, Weight.LEADER if previous else Weight.HINT, what, place(first.place)))
 
 
 def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
     """Mark the writes of a former leader. The first one gets a sentence, with their number."""
-    lease = short_lease(unfenced.lease)
+    lease = shorten_lease_name(unfenced.lease)
     lines = sorted(unfenced.writes)
-    name = _lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
+    name = _name_lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
     acquired = [
         tenure.first.time for tenure in tenures if tenure.holder == unfenced.holder and tenure.first.time <= lines[0].time
     ]
-    holder = _host(unfenced.holder)
+    holder = _strip_uuid(unfenced.holder)
     if acquired:
-        when = f", {lasting(lines[0].time - max(acquired))} after {holder} has acquired Lease {lease}"
+        when = f", {format_time_span(lines[0].time - max(acquired))} after {holder} has acquired Lease {lease}"
     else:
         when = f" without Lease {lease}"
     count = f" ({unfenced.count:,} such writes)" if unfenced.count > 1 else ""
@@ -110,10 +110,10 @@ def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timel
         timeline.add(name, Mark(line.time, Weight.WRONG if is_first else Weight.UNFENCED, what, place(line.place)))
 
 
-def _host(holder: str) -> str:
+def _strip_uuid(holder: str) -> str:
     """Return the host in a holderIdentity. Components call themselves HOST_UUID, with a new UUID at each start."""
     return _UUID.sub("", holder)
 
 
-def _lane(holder: str, lease: str) -> str:
-    return f"{lease.rpartition('/')[2]} on {_host(holder)}" if _UUID.search(holder) else holder
+def _name_lane(holder: str, lease: str) -> str:
+    return f"{lease.rpartition('/')[2]} on {_strip_uuid(holder)}" if _UUID.search(holder) else holder

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 
 
@@ -23,4 +23,4 @@ def split_runs(entries: Sequence[Entry], pause_s: float) -> Iterator[Sequence[En
 
 def describe_repeats(run: Sequence[Entry]) -> str:
     """Say how often a line is repeated, and for how long."""
-    return f"{len(run):,} times in {lasting(run[-1].time - run[0].time)}"
+    return f"{len(run):,} times in {format_time_span(run[-1].time - run[0].time)}"

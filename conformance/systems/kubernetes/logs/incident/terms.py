@@ -11,12 +11,12 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, mark_of
-from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import AT_ONCE_S, Entry
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import Witness, witnesses
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import Witness, find_leader_witnesses
 
 LATE_S = 1.5
 """A leader that steps down this long after its successor was elected did not hear of it in time. Some logs have whole seconds."""
@@ -29,11 +29,11 @@ Entries = Sequence[tuple[str, Entry]]
 
 def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
     """Add the lanes of a cluster's members, and one for the times without a leader."""
-    entries = [(member, entry) for member, entry in cluster.entries() if entry.kind is not Kind.HINT]
-    for member in sorted(cluster.members, key=cluster.name):
+    entries = [(member, entry) for member, entry in cluster.list_entries() if entry.kind is not Kind.HINT]
+    for member in sorted(cluster.members, key=cluster.name_member):
         _draw_member(cluster, member, timeline)
     elected: dict[tuple[int, str], Witness] = {}
-    for witness in witnesses(cluster):
+    for witness in find_leader_witnesses(cluster):
         elected.setdefault((witness.term, witness.leader), witness)
     positions = {entry: index for index, (_, entry) in enumerate(entries)}
     previous = cut_off = None
@@ -53,48 +53,50 @@ def _draw_losses(cluster: Cluster, entries: Entries, timeline: Timeline) -> None
     """
     for member, entry in entries:
         if entry.kind is Kind.LOSES and entry.other != member:
-            name = cluster.name(member)
-            what = f"{name} loses its leader, {cluster.name(entry.other)}, in term {entry.term}"
-            timeline.add(name, mark_of(entry, Weight.FAULT, what))
+            name = cluster.name_member(member)
+            what = f"{name} loses its leader, {cluster.name_member(entry.other)}, in term {entry.term}"
+            timeline.add(name, make_mark(entry, Weight.FAULT, what))
 
 
 def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
-    name = cluster.name(member)
+    name = cluster.name_member(member)
     has_stopped = None
     for process in cluster.members[member]:
         for entry in process.entries:
             if entry.kind is Kind.START and has_stopped is not None:
                 # A missing shutdown proves no crash: k3s logs none for its etcd, and an excerpt may lack it.
-                timeline.add(name, mark_of(entry, Weight.DRAWN if has_stopped else Weight.FAULT, f"{name} restarts"))
+                timeline.add(name, make_mark(entry, Weight.DRAWN if has_stopped else Weight.FAULT, f"{name} restarts"))
             elif entry.kind is Kind.START:
-                timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} starts"))
+                timeline.add(name, make_mark(entry, Weight.DRAWN, f"{name} starts"))
             elif entry.kind is Kind.STOPS:
-                timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} is shut down"))
+                timeline.add(name, make_mark(entry, Weight.FAULT, f"{name} is shut down"))
             elif entry.kind is Kind.NO_QUORUM:
-                timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} steps down: it cannot reach a quorum"))
+                timeline.add(name, make_mark(entry, Weight.FAULT, f"{name} steps down: it cannot reach a quorum"))
             elif entry.kind is Kind.UNREACHABLE:
-                timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} loses its connection to {cluster.name(entry.other)}"))
+                timeline.add(
+                    name, make_mark(entry, Weight.DRAWN, f"{name} loses its connection to {cluster.name_member(entry.other)}")
+                )
         has_stopped = any(line.kind is Kind.STOPS for line in process.entries)
 
 
 def _draw_election(
     cluster: Cluster, previous: Witness | None, cut_off: Entry | None, witness: Witness, before: Entries, timeline: Timeline
 ) -> None:
-    name = cluster.name(witness.leader)
-    what = f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
+    name = cluster.name_member(witness.leader)
+    what = f"{cluster.name_member(witness.leader)} becomes leader of term {witness.term}"
     lost = cut_off
     if lost is None and previous is not None:
-        lost = _last_loss(previous, witness, before)
+        lost = _find_last_loss(previous, witness, before)
     if previous is not None and previous.leader != witness.leader:
-        what += f" instead of {cluster.name(previous.leader)}"
+        what += f" instead of {cluster.name_member(previous.leader)}"
     if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
-        gap = f"at least {lasting(seconds)} without a leader"
+        gap = f"at least {format_time_span(seconds)} without a leader"
         timeline.add("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
         what += f", after {gap}"
-    timeline.add(name, mark_of(witness.entry, Weight.LEADER, what))
+    timeline.add(name, make_mark(witness.entry, Weight.LEADER, what))
 
 
-def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | None:
+def _find_last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | None:
     """Return the line from which on no member in these logs had a leader. The outage started earlier, when the leader failed."""
     losses: dict[str, Entry] = {}
     for member, entry in reversed(before):
@@ -112,7 +114,7 @@ def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | 
 
 def _draw_term(cluster: Cluster, witness: Witness, following: Witness | None, after: Entries, timeline: Timeline) -> Entry | None:
     """Draw one leader's term. If it has ended because the leader became unreachable, return the line that shows this."""
-    name = cluster.name(witness.leader)
+    name = cluster.name_member(witness.leader)
     start = witness.entry.time
     place = (witness.entry.log.path, witness.entry.line)
     own_end = next((entry for member, entry in after if member == witness.leader and _ends_term(entry, witness)), None)
@@ -122,16 +124,18 @@ def _draw_term(cluster: Cluster, witness: Witness, following: Witness | None, af
         # A leader that was killed logs nothing, but its peers notice the broken connections. Earlier ones were opened again.
         noticed = [entry for _, entry in after if (entry.kind, entry.other) == (Kind.UNREACHABLE, witness.leader)]
         if noticed := [line for line in noticed if max(start, end - ELECTION_S) < line.time < end]:
-            cut_off = next(line for line in noticed if noticed[-1].time - line.time <= AT_ONCE_S)
+            cut_off = next(line for line in noticed if noticed[-1].time - line.time <= SIMULTANEOUS_S)
             end = cut_off.time
-            timeline.add(name, mark_of(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable"))
+            timeline.add(name, make_mark(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable"))
     elif following is not None and own_end is not None and own_end.time - following.entry.time > LATE_S:
-        delay = f"{lasting(own_end.time - following.entry.time)} after {cluster.name(following.leader)} was elected"
+        delay = (
+            f"{format_time_span(own_end.time - following.entry.time)} after {cluster.name_member(following.leader)} was elected"
+        )
         timeline.add(
             name, Band(end, own_end.time, "former", f"stale leader of term {witness.term}", (own_end.log.path, own_end.line))
         )
         timeline.add(
-            name, mark_of(own_end, Weight.LEADER, f"{name} does not step down until {delay}: it was paused or partitioned")
+            name, make_mark(own_end, Weight.LEADER, f"{name} does not step down until {delay}: it was paused or partitioned")
         )
     timeline.add(name, Band(start, end, "leader", f"term {witness.term}", place))
     return cut_off

@@ -16,8 +16,8 @@ from kubeproof.conformance.run.details.check import Incident, TimelineBand, Time
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
-SENTENCES = 20
-IN_A_LANE = 1000
+MAX_SENTENCES = 20
+MAX_PER_LANE = 1000
 """Each lane keeps its latest 1,000 bands and marks."""
 
 Place = tuple[str, int]
@@ -84,17 +84,19 @@ class Timeline:
             bands = sorted(item._replace(end=min(item.end, max(last, item.begin))) for item in items if isinstance(item, Band))
             marks += lane_marks
             lanes.append(
-                TimelineLane(name, [*map(_export_band, bands[-IN_A_LANE:])], [*map(_export_mark, lane_marks[-IN_A_LANE:])])
+                TimelineLane(name, [*map(_export_band, bands[-MAX_PER_LANE:])], [*map(_export_mark, lane_marks[-MAX_PER_LANE:])])
             )
         with_sentence = [item for item in marks if item.weight < Weight.DRAWN]
-        return Incident(lanes, [*map(_export_mark, _chosen(with_sentence))], omitted=max(0, len(with_sentence) - SENTENCES))
+        return Incident(
+            lanes, [*map(_export_mark, _choose_marks(with_sentence))], omitted=max(0, len(with_sentence) - MAX_SENTENCES)
+        )
 
 
-def _chosen(marks: list[Mark]) -> list[Mark]:
+def _choose_marks(marks: list[Mark]) -> list[Mark]:
     """Return the most important marks, by time. Among equal ones prefer those near the first violation, or else the latest."""
     wrong = [mark.time for mark in marks if mark.weight is Weight.WRONG]
     centre = min(wrong, default=max((mark.time for mark in marks), default=0.0))
-    chosen = sorted(marks, key=lambda mark: (mark.weight, abs(mark.time - centre)))[:SENTENCES]
+    chosen = sorted(marks, key=lambda mark: (mark.weight, abs(mark.time - centre)))[:MAX_SENTENCES]
     return sorted(chosen, key=lambda mark: (mark.time, -mark.weight))  # within a whole second, a cause comes first
 
 
@@ -107,6 +109,6 @@ def _export_mark(mark: Mark) -> TimelineMark:
     return TimelineMark(mark.time, mark.what, *mark.place, kind)
 
 
-def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:
+def make_mark(entry: Entry, weight: Weight, what: str) -> Mark:
     """Return a mark at the time and the line of a log entry."""
     return Mark(entry.time, weight, what, (entry.log.path, entry.line))

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 
-def short_lease(lease: str) -> str:
+def shorten_lease_name(lease: str) -> str:
     """Return a Lease's name without the usual namespace, kube-system."""
     return lease.removeprefix("kube-system/")
 
 
-def lasting(seconds: float) -> str:
+def format_time_span(seconds: float) -> str:
     """Format a duration with a precision that suits its size, such as "0.25 s", "12.5 s" or "15 min"."""
     if seconds < 1:
         return f"{seconds:.2f} s"

@@ -23,9 +23,9 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
     NO_BODY,
     NOTHING_SENT,
     Body,
-    body_of,
-    deleted_uid,
     has_finalizers_in_spec,
+    parse_body,
+    read_deleted_uid,
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_loss, is_mutated
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Page, Request, Sighting
@@ -35,20 +35,20 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     Document,
     Fields,
     decode_lease,
-    resource_named,
-    version_of,
+    parse_resource_version,
+    qualify_resource,
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
     STORED_SUBRESOURCES,
     Context,
-    document_in,
-    failure,
-    form_of,
+    attach_items,
+    classify_failure,
+    decode_field,
+    get_form,
     is_dry_run,
-    items_in,
-    listed,
-    listing_of,
-    options_of,
+    make_listing,
+    parse_query_options,
+    read_list_items,
     read_rows,
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.heartbeats import read_heartbeat
@@ -65,7 +65,7 @@ GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
 """A deletion only marks these, even without a finalizer."""
 COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
 """Others write only some fields of what they are sent."""
-READS = 200
+MAX_CACHED_READS = 200
 """The decoded responses to the latest gets of this many objects are cached."""
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 
@@ -116,9 +116,9 @@ class AuditEvent(Fields, frozen=True):
     annotations: Raw = NO_BODY
 
 
-_scale = msgspec.json.Decoder(_Scale).decode
+_decode_scale = msgspec.json.Decoder(_Scale).decode
 _NO_DOCUMENT = Document()
-_annotations = msgspec.json.Decoder(_Annotations | None).decode
+_decode_annotations = msgspec.json.Decoder(_Annotations | None).decode
 
 
 class AuditReader:
@@ -153,41 +153,41 @@ class AuditReader:
         sender = bytes(event.user), bytes(event.addresses), event.user_agent
         actor, name = servers.actors.get(sender) or servers.add_actor(sender)
         if reference.subresource not in STORED_SUBRESOURCES:
-            if reference.subresource == "token" and event.annotations and (noted := _annotations(event.annotations)):
+            if reference.subresource == "token" and event.annotations and (noted := _decode_annotations(event.annotations)):
                 self._processes.note_token(noted.token, actor)
             return ()
         began = event.request_received_timestamp.timestamp()
         if began > ended:  # the clock was set back
             began, ended = ended, began
         request = Request(0, place, began, ended, servers.number, verb, actor, 0, "", False, name, reference.subresource)
-        resource = resource_named(reference.resource, reference.api_group)
+        resource = qualify_resource(reference.resource, reference.api_group)
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
         if is_election and verb == "get":
             self._note_lease(event, reference, request)
 
         if not 200 <= status.code < 300:
-            return _failed(event, reference, status, request, resource)
+            return _read_failure(event, reference, status, request, resource)
         may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
-        if may_be_heartbeat and (heartbeat := _heartbeat(event, reference, request)):
+        if may_be_heartbeat and (heartbeat := _try_heartbeat(event, reference, request)):
             self._audited.with_bodies.add(resource)
             return (heartbeat,)
         content, response = self._decode_read(event, place) if verb == "get" else _decode_response(event, place)
-        request.at = version_of(response.metadata.resource_version)
+        request.at = parse_resource_version(response.metadata.resource_version)
         if reference.subresource == "scale" and content:
-            request.replicas = _scale(content).spec.replicas
+            request.replicas = _decode_scale(content).spec.replicas
         if verb == "get":
-            return _get(event, reference, request, resource, response, content)
+            return _read_get(event, reference, request, resource, response, content)
         if verb == "list":
-            return _list(event, reference, request, resource, response)
+            return _read_list(event, reference, request, resource, response)
 
         # The request is an accepted write. The body of a plain create is an object, like that of an update.
         is_plain = verb == "create" and not reference.subresource and resource != "bindings"
-        body = body_of(event.request_object, "update" if is_plain else verb)
+        body = parse_body(event.request_object, "update" if is_plain else verb)
         if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
-            return (_dry_run(event, reference, request, resource, response, body),)
+            return (_read_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":
-            return _collection(event, request, resource, response, body)
-        found = _write(reference, request, resource, response, content, body, status.code)
+            return _read_delete_collection(event, request, resource, response, body)
+        found = _read_write(reference, request, resource, response, content, body, status.code)
         if body.sent is not None and reference.subresource in COMPARED_SUBRESOURCES:
             _compare(event, found[0], body, response)
         if content and content != b"null":
@@ -202,7 +202,7 @@ class AuditReader:
         """Decode the response to a get, with a cache: kubelets and standbys get the same version again and again."""
         known = self._reads.get(event.uri)
         if known is None or Raw(known[0]) != event.response_object:
-            if len(self._reads) > READS:
+            if len(self._reads) > MAX_CACHED_READS:
                 self._reads.clear()
             known = self._reads[event.uri] = _decode_response(event, place)
         return known
@@ -219,7 +219,7 @@ class AuditReader:
             self._renewals.add((Outcome(request.ended, request, facts.ACCEPTED, "leases", lease),))
             if not request.at:
                 self._processes.without_bodies.add(lease)
-                self._note_lease(event, reference, request, self._processes.identity(request.actor))
+                self._note_lease(event, reference, request, self._processes.make_identity(request.actor))
 
     def _note_lease(self, event: AuditEvent, reference: _Reference, request: Request, holder: str = "", name: str = "") -> None:
         lease = f"{reference.namespace}/{name or reference.name}"
@@ -228,10 +228,10 @@ class AuditReader:
 
 def _decode_response(event: AuditEvent, place: int) -> tuple[bytes, Document]:
     content = bytes(event.response_object)
-    return content, document_in("responseObject", content, place) if content and content != b"null" else _NO_DOCUMENT
+    return content, decode_field("responseObject", content, place) if content and content != b"null" else _NO_DOCUMENT
 
 
-def _heartbeat(event: AuditEvent, reference: _Reference, request: Request) -> Sighting | None:
+def _try_heartbeat(event: AuditEvent, reference: _Reference, request: Request) -> Sighting | None:
     if reference.subresource or "dryRun=" in event.uri:
         return None
     return read_heartbeat(request, reference.name, reference.resource_version, event.request_object, event.response_object)
@@ -242,16 +242,16 @@ def _is_elector(event: AuditEvent) -> bool:
     return "leader-election" in event.user_agent
 
 
-def _named(reference: _Reference, resource: str) -> str:
+def _format_name(reference: _Reference, resource: str) -> str:
     """Return NAMESPACE/NAME. Audit events give a Namespace its own name as its namespace, which is dropped."""
     return f"{'' if resource == 'namespaces' else reference.namespace}/{reference.name}"
 
 
-def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: Request, resource: str) -> Sequence[Fact]:
+def _read_failure(event: AuditEvent, reference: _Reference, status: _Status, request: Request, resource: str) -> Sequence[Fact]:
     """Return the Outcome of a failed request, if it says something about one object."""
     verb = request.verb
     subresource = reference.subresource
-    result = failure(
+    result = classify_failure(
         "post" if subresource and verb == "create" else verb, status.code, status.reason, status.message, reference.name
     )
     if not reference.name or verb in ("list", "deletecollection"):
@@ -264,29 +264,29 @@ def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: 
     ):
         return ()  # an API version that is not served gets a 404 without a Status
     if verb == "get":
-        is_observation = result == facts.NOT_FOUND and "resourceVersion" not in options_of(event.uri)
-        return (Outcome(request.ended, request, result, resource, _named(reference, resource)),) if is_observation else ()
+        is_observation = result == facts.NOT_FOUND and "resourceVersion" not in parse_query_options(event.uri)
+        return (Outcome(request.ended, request, result, resource, _format_name(reference, resource)),) if is_observation else ()
     try:
-        body = body_of(event.request_object, verb)
+        body = parse_body(event.request_object, verb)
     except msgspec.ValidationError:  # which may be why it was rejected
         return ()
     if body.dry_run or is_dry_run(event.uri):
         return ()
     _note_preconditions(request, reference, body)
-    name = _named(reference, resource)
+    name = _format_name(reference, resource)
     sent = bytes(event.request_object)
     return (Outcome(request.ended, request, result, resource, name, "", body.target, subresource, sent),)
 
 
 def _note_preconditions(request: Request, reference: _Reference, body: Body) -> None:
-    request.expected = version_of(body.version)
+    request.expected = parse_resource_version(body.version)
     request.expected_uid = body.uid
     if request.verb == "update" and reference.resource_version != body.version:
         # The reference repeats the metadata that was sent, at every level of the policy.
-        request.expected = min(filter(None, (request.expected, version_of(reference.resource_version))), default=0)
+        request.expected = min(filter(None, (request.expected, parse_resource_version(reference.resource_version))), default=0)
 
 
-def _sighting(source: str, change: int, request: Request, resource: str, response: Document, content: bytes) -> Sighting:
+def _make_sighting(source: str, change: int, request: Request, resource: str, response: Document, content: bytes) -> Sighting:
     metadata = response.metadata
     kind = response.kind
     name = f"{metadata.namespace}/{metadata.name}"
@@ -300,70 +300,74 @@ def _sighting(source: str, change: int, request: Request, resource: str, respons
     return sighting
 
 
-def _with_requested(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
+def _add_requested_object(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
     """Return a sighting, and if it is of another object than the requested one, a second that gives that the same version."""
     if sighting.name == f"{reference.namespace}/{reference.name}" or not reference.name:
         return (sighting,)
-    if (name := _named(reference, sighting.resource)) == sighting.name:
+    if (name := _format_name(reference, sighting.resource)) == sighting.name:
         return (sighting,)
     return sighting, Sighting(sighting.at, sighting.place, facts.GET, facts.PRESENT, sighting.resource, name)
 
 
-def _get(
+def _read_get(
     event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, content: bytes
 ) -> Sequence[Fact]:
     if not request.at:
-        if not reference.name or "resourceVersion" in options_of(event.uri):
+        if not reference.name or "resourceVersion" in parse_query_options(event.uri):
             return ()
-        return (Outcome(request.ended, request, facts.FOUND, resource, _named(reference, resource)),)
-    sighting = _sighting(facts.GET, facts.PRESENT, request, resource, response, content)
+        return (Outcome(request.ended, request, facts.FOUND, resource, _format_name(reference, resource)),)
+    sighting = _make_sighting(facts.GET, facts.PRESENT, request, resource, response, content)
     if response.kind == "Table":
-        sighting.name = _named(reference, resource)
+        sighting.name = _format_name(reference, resource)
         sighting.content = b""
         rows, _ = read_rows(response, resource, request.place)
         if rows:
             sighting = msgspec.structs.replace(rows[0], source=facts.GET, request=request)
-    if "resourceVersion=" in event.uri and (wanted := options_of(event.uri).get("resourceVersion")):
+    if "resourceVersion=" in event.uri and (wanted := parse_query_options(event.uri).get("resourceVersion")):
         # Such a read may be stale. It proves only that the version was the latest at the requested revision.
         sighting.request = None
-        sighting.until = version_of(wanted)
-    return _with_requested(sighting, reference)
+        sighting.until = parse_resource_version(wanted)
+    return _add_requested_object(sighting, reference)
 
 
-def _list(event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document) -> Sequence[Fact]:
+def _read_list(event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document) -> Sequence[Fact]:
     if not request.at:
         return ()
-    options = options_of(event.uri)
-    listing = listing_of(request, resource, "" if resource == "namespaces" else reference.namespace, options)
+    options = parse_query_options(event.uri)
+    listing = make_listing(request, resource, "" if resource == "namespaces" else reference.namespace, options)
     metadata = response.metadata
     if "continue" in options or metadata.continue_ or metadata.remaining_item_count:
-        limit = version_of(options.get("limit", ""))
+        limit = parse_resource_version(options.get("limit", ""))
         token = options.get("continue", "")
         listing.page = Page(request.began, limit, token, metadata.continue_, metadata.remaining_item_count)
     if response.items:
-        return listed(listing, items_in(response.items, resource, request.place, form_of(response)))
+        return attach_items(listing, read_list_items(response.items, resource, request.place, get_form(response)))
     if response.rows:
         items, count = read_rows(response, resource, request.place)
         if len(items) == count:
-            return listed(listing, items)
+            return attach_items(listing, items)
         listing.count = None if listing.page else count
     return (listing,)
 
 
-def _collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
+def _read_delete_collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
     """Return the facts of a deletecollection, whose response has the objects as they were before their deletion."""
-    items = items_in(response.items, resource, request.place, form_of(response))
-    policy = body.propagation or options_of(event.uri).get("propagationPolicy") or DEFAULT_POLICIES.get(resource, "Background")
+    items = read_list_items(response.items, resource, request.place, get_form(response))
+    policy = (
+        body.propagation
+        or parse_query_options(event.uri).get("propagationPolicy")
+        or DEFAULT_POLICIES.get(resource, "Background")
+    )
     found: list[Fact] = [*items]
     request.at = 0
     for item in items:
-        has_finalizers = policy != "Background" or document_in("items", item.content, item.place).metadata.finalizers
+        has_finalizers = policy != "Background" or decode_field("items", item.content, item.place).metadata.finalizers
         result = facts.DELETING if has_finalizers or resource in GRACEFUL else facts.REMOVED
         found.append(Outcome(request.ended, request, result, resource, item.name, item.uid))
     return found
 
 
-def _dry_run(
+def _read_dry_run(
     event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, body: Body
 ) -> Outcome:
     """Return a dry run as a rejected write, since it must change as little. That of a create has a UID which no object gets."""
@@ -373,13 +377,13 @@ def _dry_run(
         name = f"{metadata.namespace}/{metadata.name}"
         uid = metadata.uid
     else:
-        name = _named(reference, resource)
+        name = _format_name(reference, resource)
         uid = ""
     sent = bytes(event.request_object)
     return Outcome(request.ended, request, facts.REJECTED, resource, name, uid, body.target, reference.subresource, sent)
 
 
-def _write(
+def _read_write(
     reference: _Reference, request: Request, resource: str, response: Document, content: bytes, body: Body, code: int
 ) -> Sequence[Fact]:
     """Return the facts of an accepted write: a Sighting if its response has a stored version, and otherwise an Outcome."""
@@ -395,7 +399,7 @@ def _write(
         name = f"{reference.namespace}/{reference.name}"
         uid = body.uid or reference.uid
         request.at = 0
-        request.expected = version_of(body.version)
+        request.expected = parse_resource_version(body.version)
         return (Outcome(request.ended, request, result, "pods", name, uid, body.target, reference.subresource or "binding"),)
     if verb == "create" or (code == 201 and request.at):
         change = facts.ADDED
@@ -404,24 +408,24 @@ def _write(
         if body is not NOTHING_SENT or reference.resource_version:
             _note_preconditions(request, reference, body)
         if verb == "delete":
-            change = _change_by_deletion(response)
+            change = _classify_deletion(response)
         elif metadata.deletion_timestamp and metadata.is_final and not has_finalizers_in_spec(resource, content):
             # The last finalizer is removed. The response has the old version with new content, which was never stored.
             request.at = 0
-            return (Outcome(request.ended, request, facts.REMOVED, resource, _named(reference, resource), metadata.uid),)
+            return (Outcome(request.ended, request, facts.REMOVED, resource, _format_name(reference, resource), metadata.uid),)
         else:
             # A write has certainly changed something only if it has sent one resourceVersion, and got another.
             request.is_new = 0 != request.expected != request.at
             change = facts.MODIFIED if request.is_new else facts.PRESENT
     if not request.at:
         is_removed = verb == "delete" and bool(content) and change == facts.DELETED
-        uid = metadata.uid or (deleted_uid(response.details) if is_removed else "")
+        uid = metadata.uid or (read_deleted_uid(response.details) if is_removed else "")
         result = facts.REMOVED if is_removed else facts.ACCEPTED
         if verb == "delete" and not is_removed and body is not NOTHING_SENT:  # only the body tells that it is no dry run
             result = facts.DELETING
-        return (Outcome(request.ended, request, result, resource, _named(reference, resource), uid),)
-    sighting = _sighting(facts.WRITE, change, request, resource, response, content)
-    return (sighting,) if verb == "create" else _with_requested(sighting, reference)
+        return (Outcome(request.ended, request, result, resource, _format_name(reference, resource), uid),)
+    sighting = _make_sighting(facts.WRITE, change, request, resource, response, content)
+    return (sighting,) if verb == "create" else _add_requested_object(sighting, reference)
 
 
 def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> None:
@@ -442,7 +446,7 @@ def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> N
         fact.sent = bytes(event.request_object)
 
 
-def _change_by_deletion(response: Document) -> int:
+def _classify_deletion(response: Document) -> int:
     """Return whether the response to a deletion shows a removed object, one that is only marked, or possibly either."""
     metadata = response.metadata
     if metadata.deletion_timestamp is None:

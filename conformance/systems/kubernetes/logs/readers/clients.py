@@ -16,14 +16,14 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import Preconditions
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Fields, resource_named, version_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Fields, parse_resource_version, qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
     STORED_SUBRESOURCES,
     Context,
-    failure,
+    classify_failure,
     is_dry_run,
-    listing_of,
-    options_of,
+    make_listing,
+    parse_query_options,
 )
 
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
@@ -68,8 +68,8 @@ class ClientReader:
     def read_facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
         """Return the facts in one line."""
         verb = VERBS.get(line.method)
-        options = options_of(line.path)
-        target = target_of(line.path.partition("?")[0])
+        options = parse_query_options(line.path)
+        target = parse_target(line.path.partition("?")[0])
         resource = target.resource
         object_name = target.name or (line.name if verb == "create" else "")
         if verb is None or resource in ("", EVENTS) or target.subresource not in STORED_SUBRESOURCES:
@@ -77,8 +77,8 @@ class ClientReader:
         if "watch" in options or is_dry_run(line.path):
             return ()
         wanted = line.preconditions or Preconditions()
-        at = version_of(line.resource_version or "")
-        expected = version_of(line.expected or wanted.resource_version or "")
+        at = parse_resource_version(line.resource_version or "")
+        expected = parse_resource_version(line.expected or wanted.resource_version or "")
         began, ended = sorted((line.t0.timestamp(), line.t1.timestamp()))  # the clock may have been set back
         request = Request(at, place, began, ended, self._clock, verb, facts.NO_ACTOR, expected, wanted.uid or "")
         is_success = 200 <= (line.code or 0) < 300
@@ -86,30 +86,30 @@ class ClientReader:
         if not object_name:
             if not (is_success and at and verb == "get"):
                 return ()
-            listing = listing_of(request, resource, target.namespace, options)
+            listing = make_listing(request, resource, target.namespace, options)
             if type(line.items) is int and not options.keys() & {"limit", "continue"}:
                 listing.count = line.items
             return (listing,)
         if is_success and at:
-            return (_sighting(request, line, resource, name, options),)
+            return (_make_sighting(request, line, resource, name, options),)
         request.at = 0
         result = {"get": facts.FOUND, "delete": facts.DELETING}.get(verb, facts.ACCEPTED)
         if not is_success:
             posted = "post" if target.subresource and verb == "create" else verb
-            result = failure(posted, line.code or 0, line.reason or "", line.message or "", object_name)
+            result = classify_failure(posted, line.code or 0, line.reason or "", line.message or "", object_name)
         if verb == "get" and (result not in (facts.FOUND, facts.NOT_FOUND) or "resourceVersion" in options):
             return ()
         return (Outcome(request.ended, request, result, resource, name, line.uid or "", subresource=target.subresource),)
 
 
-def _sighting(request: Request, line: ClientLine, resource: str, name: str, options: dict[str, str]) -> Sighting:
+def _make_sighting(request: Request, line: ClientLine, resource: str, name: str, options: dict[str, str]) -> Sighting:
     sighting = Sighting(request.at, request.place, facts.WRITE, facts.PRESENT, resource, name, line.uid or "", request=request)
     if request.verb == "get":
         sighting.source = facts.GET
         if "resourceVersion" in options:
             # Such a read may be stale. It proves only that the version was the latest at the requested revision.
             sighting.request = None
-            sighting.until = version_of(options["resourceVersion"])
+            sighting.until = parse_resource_version(options["resourceVersion"])
     elif request.verb == "delete":
         sighting.change = facts.LEFT
     elif request.verb == "create" or line.code == 201:
@@ -122,7 +122,7 @@ def _sighting(request: Request, line: ClientLine, resource: str, name: str, opti
     return sighting
 
 
-def target_of(path: str) -> Target:
+def parse_target(path: str) -> Target:
     """Parse a path such as /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE."""
     parts = path.strip("/").split("/")
     if parts[0] == "api":
@@ -136,4 +136,4 @@ def target_of(path: str) -> Target:
         namespace = parts[1]
         parts = parts[2:]
     resource, name, subresource = [*parts, "", "", ""][:3]
-    return Target(resource and resource_named(resource, group), namespace, name, subresource)
+    return Target(resource and qualify_resource(resource, group), namespace, name, subresource)

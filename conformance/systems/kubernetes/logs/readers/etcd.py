@@ -73,11 +73,11 @@ class EtcdReader:
                 at = event.kv.mod_revision
             if event.type not in PUT + DELETE or not 0 < at < 1 << 63 or not 0 <= created <= at:
                 raise Malformed(place, "expected a PUT or DELETE with a mod_revision that is not below its create_revision")
-            resource, name = object_of(key)
+            resource, name = parse_etcd_key(key)
             # A watch that has keys of two resources must cover all of /registry.
             self._resource = self._resource or resource
             stream.shows_all = stream.shows_all or resource != self._resource
-            type_, change = _type_of(event, created, at)
+            type_, change = _classify_event(event, created, at)
             found.append(Sighting(at, place, facts.ETCD, change, resource, name, stream=stream.number))
             stream.take(type_, found[-1])
             if change == facts.MODIFIED:
@@ -85,7 +85,7 @@ class EtcdReader:
         return found
 
 
-def _type_of(event: _Event, created: int, at: int) -> tuple[str, int]:
+def _classify_event(event: _Event, created: int, at: int) -> tuple[str, int]:
     if event.type in DELETE:
         return "DELETED", facts.DELETED
     if not created:
@@ -93,7 +93,7 @@ def _type_of(event: _Event, created: int, at: int) -> tuple[str, int]:
     return ("ADDED", facts.ADDED) if created == at else ("MODIFIED", facts.MODIFIED)
 
 
-SPECIAL = {
+RENAMED_IN_ETCD = {
     "controllers": "replicationcontrollers",
     "ingress": "ingresses",
     "minions": "nodes",
@@ -103,15 +103,15 @@ SPECIAL = {
 """Resources that etcd has under another name (kubernetes, default_storage_factory_builder.go)."""
 
 
-def object_of(key: str) -> tuple[str, str]:
+def parse_etcd_key(key: str) -> tuple[str, str]:
     """Return the resource and the NAMESPACE/NAME of the object under a key."""
     parts = key.strip("/").split("/")[1:]
     if len(parts) > 1 and "." in parts[0]:  # of a group: /registry/GROUP/RESOURCE/...
         group = parts.pop(0)
         if not group.endswith(".k8s.io"):
             parts[0] += f".{group}"
-    if (name := "/".join(parts[:2])) in SPECIAL:
+    if (name := "/".join(parts[:2])) in RENAMED_IN_ETCD:
         parts[:2] = [name]
     resource = parts[0] if parts else ""
     name = "/".join(parts[1:])
-    return SPECIAL.get(resource, resource), name if "/" in name else f"/{name}"
+    return RENAMED_IN_ETCD.get(resource, resource), name if "/" in name else f"/{name}"

@@ -19,13 +19,13 @@ import msgspec
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.readers.gke import audit_event_of
+from kubeproof.conformance.systems.kubernetes.logs.readers.gke import convert_gke_entry
 
 CONTAINERS = frozenset({"events", "logEvents", "records", "items", "entries", "results", "value"})
 """The fields with arrays of records: of CloudWatch, its subscriptions, Azure's Event Hubs, webhooks and Google's Logging API."""
 WRAPPERS = ("message", "@message", "properties", "log", "log_s", "value")
 """The fields of a record that have its event, as text or in a further record."""
-BATCH = 200
+EVENTS_PER_BLOCK = 200
 """A block is yielded when it has this many events."""
 NO_EVENT = "expected a record with an audit event"
 
@@ -72,9 +72,9 @@ class Boundary(NamedTuple):
 class Export:
     """A streaming parser of one export.
 
-    `blocks` yields the audit events, one on each line. `lines` has for each of them the line of the file where it starts.
-    `boundary` is the outermost separator of records found so far, at which parallel.py splits the remaining `chunks` for
-    workers.
+    `generate_blocks` yields the audit events, one on each line. `lines` has for each of them the line of the file where it
+    starts. `boundary` is the outermost separator of records found so far, at which parallel.py splits the remaining `chunks`
+    for workers.
     """
 
     def __init__(self, path: str, chunks: Iterator[bytes]) -> None:
@@ -91,14 +91,14 @@ class Export:
         self._waits_in_array: bool | None = None
         """It is None unless the next chunk is requested between two records."""
 
-    def blocks(self) -> Iterator[bytes]:
+    def generate_blocks(self) -> Iterator[bytes]:
         """Yield the events in blocks of lines. Incomplete and InvalidInput are raised only after the last whole event."""
         events: list[bytes] = []
         try:
-            for found in self._records():
+            for found in self._parse_records():
                 if found is not None:
                     events += self._convert(*found)
-                if found is None or len(events) >= BATCH:
+                if found is None or len(events) >= EVENTS_PER_BLOCK:
                     yield b"\n".join([*events, b""])
                     events.clear()
         except (Incomplete, InvalidInput):
@@ -114,57 +114,57 @@ class Export:
 
     def list_lines(self) -> array[int]:
         """Return the lines of the events so far and the current line, counted from 0."""
-        return array("I", [line - 1 for line in (*self.lines[1:], self._here())])
+        return array("I", [line - 1 for line in (*self.lines[1:], self._update_line())])
 
     def skip(self, lines: Iterable[int]) -> None:
         """Pass over the next records, which another Export has read. `lines` is from its `list_lines`."""
-        first = self._here()
+        first = self._update_line()
         self.lines.extend([first + line for line in lines])
         self._line = self.lines.pop()
 
     def _convert(self, line: int, record: Any) -> list[bytes]:
         try:
-            events = list(_events_in(record))
+            events = list(_extract_events(record))
         except (ValueError, TypeError, AttributeError, RecursionError) as error:
             raise InvalidInput(self._path, line, f"{NO_EVENT}: {error}") from error
         self.lines.extend([line] * len(events))
         return events
 
-    def _records(self) -> Iterator[Record | None]:
+    def _parse_records(self) -> Iterator[Record | None]:
         """Yield the records of the file, and None whenever the next chunk is about to be requested between two of them."""
         try:
-            while first := (yield from self._next_record(is_in_array=False)):
+            while first := (yield from self._peek_record(is_in_array=False)):
                 if first == "[":
-                    yield from self._elements()
+                    yield from self._parse_array()
                 elif first == "{":
-                    yield from self._object()
+                    yield from self._parse_object()
                 else:
-                    raise InvalidInput(self._path, self._here(), f"expected a JSON object or array, got {first!r}")
+                    raise InvalidInput(self._path, self._update_line(), f"expected a JSON object or array, got {first!r}")
         except (ValueError, TypeError, RecursionError) as error:
-            raise InvalidInput(self._path, self._here(), f"{NO_EVENT}: {error}") from error
+            raise InvalidInput(self._path, self._update_line(), f"{NO_EVENT}: {error}") from error
 
-    def _elements(self) -> Iterator[Record | None]:
+    def _parse_array(self) -> Iterator[Record | None]:
         self._at += 1
-        while (yield from self._next_record(is_in_array=True)) != "]":
-            yield self._here(), self._value()
+        while (yield from self._peek_record(is_in_array=True)) != "]":
+            yield self._update_line(), self._parse_value()
         self._at += 1
 
-    def _object(self) -> Iterator[Record | None]:
+    def _parse_object(self) -> Iterator[Record | None]:
         """Yield the records in an object's CONTAINERS, and then the object without them."""
-        line = self._here()
+        line = self._update_line()
         fields = {}
         self._at += 1
-        while self._next() != "}":
-            name = self._value()
-            if self._next() == "[" and name in CONTAINERS:
-                yield from self._elements()
+        while self._peek() != "}":
+            name = self._parse_value()
+            if self._peek() == "[" and name in CONTAINERS:
+                yield from self._parse_array()
             else:
-                fields[name] = self._value()
+                fields[name] = self._parse_value()
         self._at += 1
         yield line, fields
 
-    def _next_record(self, *, is_in_array: bool) -> Generator[None, None, str]:
-        """Do what `_next` does, at a position where a record may start."""
+    def _peek_record(self, *, is_in_array: bool) -> Generator[None, None, str]:
+        """Do what `_peek` does, at a position where a record may start."""
         end = self._at
         if self._skip_gap():
             if self.boundary is None or (self.boundary.is_in_array and not is_in_array):
@@ -172,7 +172,7 @@ class Export:
             return self._text[self._at]
         yield None
         self._waits_in_array = is_in_array
-        first = self._next()
+        first = self._peek()
         self._waits_in_array = None
         return first
 
@@ -187,14 +187,14 @@ class Export:
         self._at = _BETWEEN.match(self._text, self._at).end()  # type: ignore[union-attr]
         return self._at < len(self._text)
 
-    def _next(self) -> str:
+    def _peek(self) -> str:
         """Go to the next value or bracket, and return its first character; "" at the end of the file."""
         while not self._skip_gap():
             if not self._read():
                 return ""
         return self._text[self._at]
 
-    def _value(self) -> Any:
+    def _parse_value(self) -> Any:
         while True:
             try:
                 value, end = _decode(self._text, self._at)
@@ -203,16 +203,16 @@ class Export:
                 is_cut = error.msg.startswith("Unterminated") or len(self._text[error.pos :].rstrip()) < len(r"\uD83D\uDE00")
                 if not is_cut or len(self._text) - self._at > MAX_LINE_BYTES:
                     self._at = error.pos
-                    raise InvalidInput(self._path, self._here(), f"expected JSON: {error.msg.lower()}") from None
+                    raise InvalidInput(self._path, self._update_line(), f"expected JSON: {error.msg.lower()}") from None
                 if not self._read():
-                    self._here()
+                    self._update_line()
                     raise Incomplete from None
                 continue
             if end < len(self._text) or not self._read():  # a number may continue
                 self._at = end
                 return value
 
-    def _here(self) -> int:
+    def _update_line(self) -> int:
         """Return the line number of the current position."""
         self._line += self._text.count("\n", self._counted, self._at)
         self._counted = self._at
@@ -221,29 +221,29 @@ class Export:
     def _read(self) -> bool:
         chunk = next(self.chunks, None)
         if chunk is not None:
-            self._here()
+            self._update_line()
             self._text = self._text[self._at :] + self._utf8.decode(chunk)
             self._at = 0
             self._counted = 0
         return chunk is not None
 
 
-def _events_in(record: Any) -> Iterator[bytes]:
+def _extract_events(record: Any) -> Iterator[bytes]:
     """Yield the audit events in a record, as JSON. Exports also have the lines of other logs, which are omitted."""
     if isinstance(record, str):
         if '"auditID"' in record:
             yield record.strip().replace("\n", " ").encode(errors="replace")
     elif isinstance(record, list):
         for item in record:
-            yield from _events_in(item)
+            yield from _extract_events(item)
     elif not isinstance(record, dict):
         return
     elif "auditID" in record:
         yield _encode(record)
     elif "protoPayload" in record:
-        if (event := audit_event_of(record)) is not None:
+        if (event := convert_gke_entry(record)) is not None:
             yield _encode(event)
     else:
         for name, value in record.items():
             if name in WRAPPERS or name in CONTAINERS:
-                yield from _events_in(value)
+                yield from _extract_events(value)

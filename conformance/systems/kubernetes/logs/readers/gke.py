@@ -25,7 +25,7 @@ STATUSES = {
 """The HTTP status and reason for each gRPC code. After any other error the outcome is unknown."""
 
 
-def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
+def convert_gke_entry(entry: dict[str, Any]) -> dict[str, Any] | None:
     """Return an entry as an audit event, or None if it has nothing to check, as for another service or the start of a request.
 
     Raise ValueError if it is malformed.
@@ -37,7 +37,7 @@ def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
     verb = payload.get("methodName", "").rpartition(".")[2]
     path = payload.get("resourceName", "")
     # The query is not logged, so nothing tells what a list has selected.
-    if verb in ("list", "watch") or (reference := _reference(path)) is None:
+    if verb in ("list", "watch") or (reference := _parse_reference(path)) is None:
         return None
     ended = datetime.fromisoformat(entry.get("timestamp", ""))
     caller = payload.get("requestMetadata") or {}
@@ -50,7 +50,7 @@ def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
         "sourceIPs": [caller.get("callerIp", "")],
         "userAgent": caller.get("callerSuppliedUserAgent", ""),
         "objectRef": reference,
-        "responseStatus": _status(payload.get("status") or {}),
+        "responseStatus": _convert_status(payload.get("status") or {}),
         "requestReceivedTimestamp": ended - LONGEST_REQUEST,
         "stageTimestamp": ended,
         "annotations": entry.get("labels") or {},
@@ -70,12 +70,12 @@ def _is_new(payload: dict[str, Any]) -> bool:
     return bool(sent) and sent != returned
 
 
-def _status(status: dict[str, Any]) -> dict[str, Any]:
+def _convert_status(status: dict[str, Any]) -> dict[str, Any]:
     code, reason = STATUSES.get(status["code"], (500, "")) if status.get("code") else (200, "")
     return {"code": code, "reason": reason, "message": status.get("message", "")}
 
 
-def _reference(path: str) -> dict[str, str] | None:
+def _parse_reference(path: str) -> dict[str, str] | None:
     """Return the objectRef for GROUP/VERSION[/namespaces/NAMESPACE]/RESOURCE[/NAME[/SUBRESOURCE]]."""
     group, _, *parts = [*path.split("/"), ""]
     namespace = ""

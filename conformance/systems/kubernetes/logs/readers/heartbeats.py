@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     Lease,
     LeaseSpec,
     Metadata,
-    version_of,
+    parse_resource_version,
 )
 
 
@@ -53,8 +53,8 @@ def read_heartbeat(request: Request, node: str, version: str, sent: Raw, returne
         return None
     if metadata.generation or metadata.deletion_timestamp or metadata.finalizers or spec.lease_transitions is not None:
         return None
-    at = version_of(metadata.resource_version)
-    expected = version_of(version)
+    at = parse_resource_version(metadata.resource_version)
+    expected = parse_resource_version(version)
     if not 0 < expected < at:
         return None
     request.at = at

@@ -15,19 +15,19 @@ from typing import Any, Protocol
 import msgspec
 from msgspec import Raw
 
-from kubeproof.conformance.run.log_lines import views
+from kubeproof.conformance.run.log_lines import list_unwrappings
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
 
-ERRORS = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
+DECODING_ERRORS = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 TRUNCATED = "Input data was truncated"
 """What msgspec says of a line that ends early."""
 _KLOG = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d{6} {1,8}\d{1,10} [\w.-]{1,128}:\d{1,6}\] ")
 
 
-def is_of_logger(fields: Collection[str]) -> bool:
+def is_logger_record(fields: Collection[str]) -> bool:
     """Whether an object is a line of an ordinary log. Its other fields may have any names, even `type` and `object`."""
     return "auditID" not in fields and any(name in fields for name in ("msg", "@message", "caller"))
 
@@ -74,14 +74,14 @@ class Lines:
                 continue
             try:
                 event = decode(line)
-            except ERRORS:
+            except DECODING_ERRORS:
                 event = self._decode_within(line, place)
             if event is None:
                 self.pass_on(place, line)
                 continue
             try:
                 found += read(place, event)
-            except ERRORS as error:
+            except DECODING_ERRORS as error:
                 raise Malformed(place, str(error)) from error
         self.place += len(lines)
         self.events += len(lines) - lines.count(b"\n")
@@ -94,10 +94,10 @@ class Lines:
 
     def _decode_within(self, line: bytes, place: int) -> Any:
         """Decode the object in a line that has something else before it. Return None if it has no whole one."""
-        text = next((text for text, _ in views(line.removesuffix(b"\n"))), b"").strip()
+        text = next((text for text, _ in list_unwrappings(line.removesuffix(b"\n"))), b"").strip()
         try:
             return self._decode(text) if text else None
-        except ERRORS as error:
+        except DECODING_ERRORS as error:
             if _is_ordinary(line, text):
                 return None
             if not line.endswith(b"\n") or not text.startswith(b"{") or str(error) == TRUNCATED:
@@ -116,6 +116,6 @@ def _is_ordinary(line: bytes, text: bytes) -> bool:
     if _KLOG.match(line):
         return True
     try:
-        return is_of_logger(msgspec.json.decode(text, type=dict[str, Raw]))
-    except ERRORS:
+        return is_logger_record(msgspec.json.decode(text, type=dict[str, Raw]))
+    except DECODING_ERRORS:
         return False

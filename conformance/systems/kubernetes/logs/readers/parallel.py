@@ -20,9 +20,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.order import Extent, Ordered, Spill
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import Extent, ExternalSorter, Spill
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
-from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context, Sorted
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context, SortedFacts
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
 from kubeproof.conformance.systems.kubernetes.logs.readers import pieces
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
@@ -57,7 +57,7 @@ class _Summary(NamedTuple):
 class ParallelReader:
     """Adds to `facts` and to the context what `lines`, which has an AuditReader, would find in a log."""
 
-    def __init__(self, lines: Lines, context: Context, facts: Sorted, jobs: int, limits: Limits) -> None:
+    def __init__(self, lines: Lines, context: Context, facts: SortedFacts, jobs: int, limits: Limits) -> None:
         assert isinstance(lines.reader, AuditReader)
         self._lines = lines
         self._servers = lines.reader.servers
@@ -84,7 +84,7 @@ class ParallelReader:
 
     def read_export(self, export: Export) -> None:
         """Read an export. If it is long, workers also take the events out of its records."""
-        blocks = export.blocks()
+        blocks = export.generate_blocks()
         self._read_here(pieces.take_blocks(blocks, FEW_PIECES * pieces.PIECE_BYTES))
         if export.boundary is None:
             self._read_here(blocks)
@@ -146,13 +146,13 @@ def _summarise_lines(spill: Spill, piece: Piece) -> _Summary | None:
 
 def _summarise_records(spill: Spill, boundary: Boundary, piece: list[bytes]) -> _Summary | None:
     export = Export("", boundary.enclose(piece))
-    summary = _summarise(spill, export.blocks())
+    summary = _summarise(spill, export.generate_blocks())
     return summary and summary._replace(export_lines=export.list_lines())
 
 
 def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
     """Read a piece in a worker. Return None if it has an error."""
-    facts = Sorted(Ordered("at", inf), Ordered("ended", inf), Ordered("ended", inf))
+    facts = SortedFacts(ExternalSorter("at", inf), ExternalSorter("ended", inf), ExternalSorter("ended", inf))
     context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited())
     journal = Journal(context.clocks, context.processes)
     others: dict[int, bytes] = {}

@@ -19,13 +19,13 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DI
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Fields
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPONENTS, Actor, Processes
-from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import identify_actor
 
 CLOCKS = 16
 """A log whose time jumps back more often than this counts as unordered."""
 RESTART_S = 1.0
 """An API server that restarts writes nothing for at least this long."""
-ACTORS = 50_000
+MAX_CACHED_SENDERS = 50_000
 """The cache of senders is bounded, since tokens rotate and their number grows with the log."""
 SERVER = "system:apiserver"
 """The user as which an API server sends requests to itself. Each process makes up a uid for it."""
@@ -45,8 +45,8 @@ class _User(Fields, frozen=True):
     extra: _Extra | None = None
 
 
-_user = msgspec.json.Decoder(_User).decode
-_addresses = msgspec.json.Decoder(tuple[str, ...] | None).decode
+_decode_user = msgspec.json.Decoder(_User).decode
+_decode_addresses = msgspec.json.Decoder(tuple[str, ...] | None).decode
 
 
 class Servers:
@@ -56,7 +56,7 @@ class Servers:
         self._clocks = clocks
         self._processes = processes
         self._clocks_seen = 0
-        self._begin_clock()
+        self._start_clock()
 
     def pass_time(self, ended: float) -> None:
         """Take the time of the next line.
@@ -74,7 +74,7 @@ class Servers:
         elif back <= CLOCKS_DIFFER_S:
             clock.disorder = max(clock.disorder, back)
         elif self._clocks_seen < CLOCKS:
-            self._begin_clock()
+            self._start_clock()
             self._clock.earliest = self._clock.latest = ended
         else:
             clock.is_one = False
@@ -83,8 +83,8 @@ class Servers:
     def add_actor(self, sender: Sender) -> tuple[int, str]:
         """Return the number and the name of a sender that `actors` lacks."""
         user_json, addresses_json, agent = sender
-        user = _user(user_json or b"{}")
-        addresses = _addresses(addresses_json or b"[]") or ()
+        user = _decode_user(user_json or b"{}")
+        addresses = _decode_addresses(addresses_json or b"[]") or ()
         if user.username == SERVER and user.uid and user.uid not in self._uids:
             self._uids.add(user.uid)
             clock = self._clock
@@ -98,9 +98,9 @@ class Servers:
         stable_credential = "".join(extra.pod[:1]) if token or extra.pod else credential
         component_token = token if product in COMPONENTS else ""
         actor = Actor(user.username, "".join(addresses[:1]), product, stable_credential, component_token, self.number)
-        if len(self.actors) > ACTORS:
+        if len(self.actors) > MAX_CACHED_SENDERS:
             self.actors.clear()
-        found = self._processes.number(actor), actor_of(agent, user.username) or "a client"
+        found = self._processes.intern_actor(actor), identify_actor(agent, user.username) or "a client"
         self.actors[sender] = found
         return found
 
@@ -129,7 +129,7 @@ class Servers:
         for time in times:
             self.pass_time(time)
 
-    def _begin_clock(self) -> None:
+    def _start_clock(self) -> None:
         self.number = self._clocks.add()
         self._clock = self._clocks.all[self.number]
         self._clocks_seen += 1

@@ -18,17 +18,17 @@ from msgspec import Raw
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import Unwrap, views
-from kubeproof.conformance.run.ndjson import line_ends, whole_lines
+from kubeproof.conformance.run.log_lines import Unwrap, list_unwrappings
+from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
-from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, Sorted
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, SortedFacts
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import EtcdReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export, is_export
-from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines, is_of_logger
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines, is_logger_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.parallel import ParallelReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.runs import RunReader, is_header
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
@@ -36,10 +36,10 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
     StreamReader,
     WatchReader,
     is_list,
-    one_line_each,
+    join_indented_objects,
 )
 
-LINES = 1 << 32
+LINES_PER_FILE = 1 << 32
 """More lines than any file has. A `place` is the file's number times this, plus the line number."""
 RECOGNISED_LINES = 1000
 """After this many lines of other text, a file is taken for an ordinary log."""
@@ -66,7 +66,7 @@ class Source(NamedTuple):
     is_verbatim: bool = False
 
 
-def reader_of(line: bytes) -> type[Any] | None:
+def detect_reader(line: bytes) -> type[Any] | None:
     """Return the class of the reader that understands this line, if there is one."""
     if is_header(line):
         return RunReader
@@ -74,7 +74,7 @@ def reader_of(line: bytes) -> type[Any] | None:
         fields = msgspec.json.decode(line, type=dict[str, Raw])
     except (ValueError, RecursionError):
         return None
-    if is_of_logger(fields):
+    if is_logger_record(fields):
         return None
     for reader, signatures in KINDS.items():
         if any(signature <= fields.keys() for signature in signatures):
@@ -83,15 +83,15 @@ def reader_of(line: bytes) -> type[Any] | None:
     return ListReader if is_list(first_value) else None
 
 
-def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits: Limits) -> Source | None:
+def open_source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits: Limits) -> Source | None:
     """Find the reader for a file, by the first of its lines that one understands. Those before it may be an ordinary log."""
     first = next(chunks, b"")
     if is_export(first):
-        export = Export(path, components.watch(path, chain((first,), chunks), limits))
-        return Source(path, export.blocks(), AuditReader, export)
-    blocks = whole_lines(chain((first,), chunks), path, limits)
+        export = Export(path, components.scan_export(path, chain((first,), chunks), limits))
+        return Source(path, export.generate_blocks(), AuditReader, export)
+    blocks = align_to_lines(chain((first,), chunks), path, limits)
     if _has_indented_objects(first):
-        blocks = one_line_each(blocks)
+        blocks = join_indented_objects(blocks)
     found: list[tuple[type[Any], Unwrap, bytes]] = []
     components.read(path, _take_ordinary(path, blocks, found))
     if not found:
@@ -108,7 +108,7 @@ def _has_indented_objects(start: bytes) -> bool:
     """Whether a file has pretty-printed objects for a reader. Other indented JSON may be an export of ordinary logs."""
     if not start.lstrip().startswith((b"{\n", b"{\r")):
         return False
-    return bool(_OF_KUBECTL.match(start) or _reader_in(next(one_line_each(iter((start,))))))
+    return bool(_OF_KUBECTL.match(start) or _find_reader(next(join_indented_objects(iter((start,))))))
 
 
 def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[Any], Unwrap, bytes]]) -> Iterator[bytes]:
@@ -118,7 +118,7 @@ def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[An
     with suppress(Incomplete):
         for block in blocks:
             # An API server may print its audit log among its own lines.
-            if (passed < RECOGNISED_LINES or b"auditID" in block) and (reading := _reader_in(block)):
+            if (passed < RECOGNISED_LINES or b"auditID" in block) and (reading := _find_reader(block)):
                 found.append((*reading, b"\n" * passed + block))
                 return
             # If its backend fails, it prints a summary of each lost event (k8s.io/apiserver, pkg/audit/metrics.go).
@@ -126,7 +126,7 @@ def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[An
             if not has_lost_events:
                 _require_no_audit_event(path, passed + 1, block)
             yield block
-            passed += line_ends(block)
+            passed += count_newlines(block)
 
 
 def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: ComponentLogs) -> Iterator[bytes]:
@@ -139,7 +139,7 @@ def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: Component
         for number, line in enumerate(block.split(b"\n"), first):
             if line and sign not in line:
                 components.read_line(path, number, line)
-        first += line_ends(block)
+        first += count_newlines(block)
         yield block
 
 
@@ -147,7 +147,7 @@ def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
     """Raise InvalidInput for audit events in a form that no reader knows. Skipping them might hide a violation."""
     if (at := find_audit_event(block)) >= 0:
         problem = "expected audit events as JSON, got another form, such as CSV, YAML or flattened keys: export them as JSON"
-        raise InvalidInput(path, line + line_ends(block[:at]), problem)
+        raise InvalidInput(path, line + count_newlines(block[:at]), problem)
 
 
 def find_audit_event(block: bytes) -> int:
@@ -156,10 +156,10 @@ def find_audit_event(block: bytes) -> int:
     return stage if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block) else -1
 
 
-def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:
+def _find_reader(block: bytes) -> tuple[type[Any], Unwrap] | None:
     for line in block.split(b"\n"):
-        for text, unwrap in views(line):
-            if reader := reader_of(text):
+        for text, unwrap in list_unwrappings(line):
+            if reader := detect_reader(text):
                 return reader, iter if text == line else unwrap
     return None
 
@@ -185,35 +185,35 @@ class Sources:
     def follow(self, context: Context) -> Generator[list[Fact]]:
         """Yield the facts of all files in blocks, as soon as they are read."""
         for number, source in enumerate(self._sources):
-            with self._reading(number, context) as lines:
+            with self._open_lines(number, context) as lines:
                 yield from map(lines.read, source.blocks)
 
-    def read(self, context: Context, facts: Sorted, jobs: int, limits: Limits) -> None:
+    def read(self, context: Context, facts: SortedFacts, jobs: int, limits: Limits) -> None:
         """Add the facts of all files to `facts`. Long audit logs are read by `jobs` processes."""
         for number, source in enumerate(self._sources):
-            with self._reading(number, context) as lines:
+            with self._open_lines(number, context) as lines:
                 if source.reader is AuditReader and jobs > 1:
                     _read_in_parallel(source, ParallelReader(lines, context, facts, jobs, limits))
                 else:
                     for block in source.blocks:
                         facts.add(lines.read(block))
 
-    def place(self, place: int) -> tuple[str, int]:
+    def locate(self, place: int) -> tuple[str, int]:
         """Return the file and the line number of a fact's `place`."""
-        number, line = divmod(place, LINES)
+        number, line = divmod(place, LINES_PER_FILE)
         source = self._sources[number]
         return source.path, line if source.export is None else source.export.lines[line]
 
     def _read_ordinary(self, place: int, line: bytes) -> None:
-        number, line_number = divmod(place, LINES)
+        number, line_number = divmod(place, LINES_PER_FILE)
         source = self._sources[number]
         if source.is_verbatim:  # The others were read with their prefixes or envelopes.
             self._components.read_line(source.path, line_number, line)
 
     @contextmanager
-    def _reading(self, number: int, context: Context) -> Iterator[Lines]:
+    def _open_lines(self, number: int, context: Context) -> Iterator[Lines]:
         source = self._sources[number]
-        lines = Lines(source.reader(context), context.streams, number * LINES + 1, self._read_ordinary)
+        lines = Lines(source.reader(context), context.streams, number * LINES_PER_FILE + 1, self._read_ordinary)
         try:
             yield lines
         except Incomplete:
@@ -222,7 +222,7 @@ class Sources:
         finally:
             self.events += lines.events
         if lines.cut:
-            self.remarks.append(f"{source.path}: {_left_out(lines)}")
+            self.remarks.append(f"{source.path}: {_describe_skipped(lines)}")
 
 
 def _read_in_parallel(source: Source, reader: ParallelReader) -> None:
@@ -234,9 +234,9 @@ def _read_in_parallel(source: Source, reader: ParallelReader) -> None:
         reader.read_stream(source.blocks)
 
 
-def _left_out(lines: Lines) -> str:
+def _describe_skipped(lines: Lines) -> str:
     if lines.cut == [lines.place - 1]:
         return "the last line is truncated and was skipped"
-    first = lines.cut[0] % LINES
+    first = lines.cut[0] % LINES_PER_FILE
     where = f"line {first} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {first} on are"
     return f"{where} incomplete and skipped"

@@ -25,13 +25,19 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     EVENTS,
     Document,
     Fields,
-    resource_named,
-    resource_of,
-    version_of,
+    guess_resource,
+    parse_resource_version,
+    qualify_resource,
 )
-from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, document_in, form_of, items_in, listed
-from kubeproof.conformance.systems.kubernetes.logs.facts.silence import Silences
-from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, PRINTED, Stream, likely_namespace
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
+    Context,
+    attach_items,
+    decode_field,
+    get_form,
+    read_list_items,
+)
+from kubeproof.conformance.systems.kubernetes.logs.facts.silence import StallDetector
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, PRINTED, Stream, guess_namespace
 
 CHANGES = {"ADDED": facts.ADDED, "MODIFIED": facts.MODIFIED, "DELETED": facts.DELETED}
 SELECTED_CHANGES = {"ADDED": facts.PRESENT, "MODIFIED": facts.MODIFIED, "DELETED": facts.LEFT, PRINTED: facts.PRESENT}
@@ -70,7 +76,7 @@ class WatchReader:
         self._clock = context.clocks.add()
         self._streams = context.streams
         self._open: dict[str, Stream] = {}
-        self._silences: dict[str, Silences] = defaultdict(Silences)
+        self._silences: dict[str, StallDetector] = defaultdict(StallDetector)
         """By server."""
         self._begun: dict[str, tuple[int, int, list[Sighting]]] = {}
         """By stream, the version, the last page and the items of a list that continues in later lines."""
@@ -92,11 +98,11 @@ class WatchReader:
         found: Sequence[Fact] = ()
         if line.kind == "EVENT":
             form = facts.REDUCED if line.reduced else ""
-            found = _event(stream, place, line.type, bytes(line.object), form)
+            found = _read_event(stream, place, line.type, bytes(line.object), form)
         elif line.kind == "LIST":
-            found = self._list(stream, place, line)
+            found = self._read_list_page(stream, place, line)
         elif line.kind == "WATCH":
-            stream.resume(version_of(line.resource_version or ""))
+            stream.resume(parse_resource_version(line.resource_version or ""))
         if line.t:
             self._note_time(stream, place, line, line.t.timestamp(), reached)
         return found
@@ -112,9 +118,9 @@ class WatchReader:
         elif "ERROR" in line.kind or line.type == "ERROR":  # the client knows that its watch has failed
             stream.silent_since = stream.overdue = None
 
-    def _list(self, stream: Stream, place: int, line: WatchLine) -> Sequence[Fact]:
+    def _read_list_page(self, stream: Stream, place: int, line: WatchLine) -> Sequence[Fact]:
         """Take one page of a list. Its facts are returned with the last page, which restarts the stream."""
-        if not (version := version_of(line.resource_version or "")):
+        if not (version := parse_resource_version(line.resource_version or "")):
             raise Malformed(place, f"resourceVersion: expected a number, got {line.resource_version!r}")
         begun_at, page, items = self._begun.pop(line.stream, (0, 0, []))
         if line.page == 1:
@@ -124,8 +130,8 @@ class WatchReader:
             if page != line.page - 1:  # the pages are not in order, so the list says nothing
                 return ()
             return (Listing(version, place, stream.resource, None, oldest=begun_at, newest=begun_at),)
-        for item in items_in(line.items, stream.resource, place):
-            item.resource = _resource_in(stream, item.form)
+        for item in read_list_items(line.items, stream.resource, place):
+            item.resource = _resolve_resource(stream, item.form)
             if line.reduced:
                 item.form = facts.REDUCED
             items.append(item)
@@ -140,11 +146,11 @@ class WatchReader:
                 item.leg = stream.leg
         scope = Scope("", line.label_selector, line.field_selector)
         listing = Listing(
-            version, place, stream.resource, None, scope, oldest=version_of(line.wanted or ""), stream=stream.number
+            version, place, stream.resource, None, scope, oldest=parse_resource_version(line.wanted or ""), stream=stream.number
         )
         if line.t0 and line.t and not line.wanted and stream.resource != EVENTS:
             listing.request = Request(version, place, line.t0.timestamp(), line.t.timestamp(), self._clock, "list")
-        return listed(listing, items)
+        return attach_items(listing, items)
 
 
 class ListLine(Fields, frozen=True):
@@ -177,12 +183,12 @@ class ListReader:
         """Return the facts in one line."""
         found: list[Fact] = []
         for resource, response in line.items():
-            if not (version := version_of(response.resource_version)):
+            if not (version := parse_resource_version(response.resource_version)):
                 raise Malformed(place, f"{resource}.resourceVersion: expected a number, got {response.resource_version!r}")
             request = Request(version, place, response.t0.timestamp(), response.t1.timestamp(), self._clock, "list")
-            items = items_in(response.items, resource, place)
-            scope = Scope(likely_namespace(resource, {item.name.partition("/")[0] for item in items}))
-            found += listed(Listing(version, place, resource, None, scope, None if resource == EVENTS else request), items)
+            items = read_list_items(response.items, resource, place)
+            scope = Scope(guess_namespace(resource, {item.name.partition("/")[0] for item in items}))
+            found += attach_items(Listing(version, place, resource, None, scope, None if resource == EVENTS else request), items)
         return found
 
 
@@ -209,13 +215,13 @@ class StreamReader:
         line = self._decode_line(raw)
         content = bytes(raw)
         if line.object and not line.kind:
-            return _event(self._stream, place, line.type or "", bytes(line.object))
-        document = document_in("object", content, place)
+            return _read_event(self._stream, place, line.type or "", bytes(line.object))
+        document = decode_field("object", content, place)
         if document.kind.endswith("List") and document.items:
-            return _printed_items(document, place)
+            return _read_printed_list(document, place)
         if document.kind == "Status":
             return ()
-        event = _change(self._stream, place, PRINTED, document, content)
+        event = _read_change(self._stream, place, PRINTED, document, content)
         # kubectl prints an object that leaves the watch once more, with the version at which it has left.
         digest = hash(content.replace(b'"%d"' % event.at, b""))
         if self._printed.pop(event.uid, None) == digest:
@@ -228,12 +234,12 @@ class StreamReader:
         return (event,)
 
 
-def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
+def _read_printed_list(list_: Document, place: int) -> Sequence[Sighting]:
     """Return the items of a list that kubectl has printed. Its selectors are unknown, so a missing item means nothing."""
-    items = items_in(list_.items, "", place)
+    items = read_list_items(list_.items, "", place)
     for item in items:
-        own = document_in("items", item.content, place)
-        item.resource = resource_of(own.kind or list_.kind.removesuffix("List"), own.api_version or list_.api_version)
+        own = decode_field("items", item.content, place)
+        item.resource = guess_resource(own.kind or list_.kind.removesuffix("List"), own.api_version or list_.api_version)
     # The items of one resource are from one revision, which is not below any of theirs.
     latest = {item.resource: item.at for item in sorted(items, key=lambda item: item.at)}
     for item in items:
@@ -241,7 +247,7 @@ def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
     return items
 
 
-def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
+def join_indented_objects(blocks: Iterator[bytes]) -> Iterator[bytes]:
     """Join each pretty-printed object onto its last line, and leave the others empty, so that line numbers stay valid."""
     begun: list[bytes] = []
     for block in blocks:
@@ -258,37 +264,39 @@ def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
         raise Incomplete("the last object is truncated and was skipped")
 
 
-def _event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Fact]:
+def _read_event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Fact]:
     if type_ == "ERROR":
         return ()
     if type_ not in SELECTED_CHANGES and type_ != BOOKMARK:
         raise Malformed(place, f"type: expected ADDED, MODIFIED, DELETED, BOOKMARK or ERROR, got {type_!r}")
-    document = document_in("object", content or b"{}", place)
+    document = decode_field("object", content or b"{}", place)
     if type_ != BOOKMARK:
-        return (_change(stream, place, type_, document, content, form),)
+        return (_read_change(stream, place, type_, document, content, form),)
     at = _require_version(document, place)
     ends_list = END_OF_LIST in content and stream.is_initial and not stream.is_sorted
-    stream.bookmark(Sighting(at, place, facts.WATCH, 0, stream.resource, ""))
+    stream.take_bookmark(Sighting(at, place, facts.WATCH, 0, stream.resource, ""))
     stream.is_listed = stream.is_listed or ends_list
     if not (ends_list and stream.resource):  # nothing says what a plain stream has selected
         return ()
     items = [Sighting(last.at, last.place, facts.LIST, facts.PRESENT, *key, last.uid) for key, last in stream.objects.items()]
-    return listed(Listing(at, place, stream.resource, None, Scope("", *stream.selectors or ()), stream=stream.number), items)
+    return attach_items(
+        Listing(at, place, stream.resource, None, Scope("", *stream.selectors or ()), stream=stream.number), items
+    )
 
 
 def _require_version(document: Document, place: int) -> int:
     text = document.metadata.resource_version
-    if not (at := version_of(text)):
+    if not (at := parse_resource_version(text)):
         raise Malformed(place, f"object.metadata.resourceVersion: expected a number, got {text!r}")
     return at
 
 
-def _change(stream: Stream, place: int, type_: str, document: Document, content: bytes, form: str = "") -> Sighting:
+def _read_change(stream: Stream, place: int, type_: str, document: Document, content: bytes, form: str = "") -> Sighting:
     metadata = document.metadata
     at = _require_version(document, place)
-    resource = _resource_in(stream, document.api_version) or resource_of(document.kind, document.api_version)
+    resource = _resolve_resource(stream, document.api_version) or guess_resource(document.kind, document.api_version)
     name = f"{metadata.namespace}/{metadata.name}"
-    form = form or form_of(document)
+    form = form or get_form(document)
     event = Sighting(at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form)
     event.stream = stream.number
     event.leg = stream.leg
@@ -300,8 +308,8 @@ def _change(stream: Stream, place: int, type_: str, document: Document, content:
     return event
 
 
-def _resource_in(stream: Stream, api_version: str) -> str:
+def _resolve_resource(stream: Stream, api_version: str) -> str:
     """Return a stream's resource, and add to it the group of a custom resource, which the stream's name may lack."""
     if stream.resource and "." not in stream.resource:
-        stream.resource = resource_named(stream.resource, api_version.rpartition("/")[0])
+        stream.resource = qualify_resource(stream.resource, api_version.rpartition("/")[0])
     return stream.resource

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.capacity import Capacit
 from kubeproof.conformance.systems.kubernetes.logs.rules.completeness import Completeness, Progress
 from kubeproof.conformance.systems.kubernetes.logs.rules.effects import Effects
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import Elections
-from kubeproof.conformance.systems.kubernetes.logs.rules.events import Events
+from kubeproof.conformance.systems.kubernetes.logs.rules.events import WatchEvents
 from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import Evictions
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Existence
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import Leaders
@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import Succession
 
 RULES: tuple[type[Rule], ...] = (
-    Events,
+    WatchEvents,
     Revisions,
     Succession,
     Completeness,

@@ -37,7 +37,7 @@ class Addresses(Rule):
             ledger.add(version, addresses)
             if addresses and len(ledger.claims) > 1:
                 self.checked(ID)
-            for address in ledger.exceeded(addresses, addresses):
+            for address in ledger.find_exceeded(addresses, addresses):
                 self._suspect(version, address)
 
     def retired(self, life: Life) -> None:
@@ -45,11 +45,11 @@ class Addresses(Rule):
 
     def _suspect(self, version: Version, address: str) -> None:
         names = [life.name for life, claim in self._ledger.claims.items() if address in claim.amounts]
-        proven = self._ledger.proven(self.history, address, version.at)
-        self.findings.suspected(
+        proven = self._ledger.make_proven_sum(self.history, address, version.at)
+        self.findings.report_suspicion(
             ID,
             f"Services {names[-2]} and {names[-1]} both have the cluster IP {address}",
-            *self._ledger.evidence(address, lambda claim: f"{claim.version.life.name} has {address}"),
+            *self._ledger.cite_users(address, lambda claim: f"{claim.version.life.name} has {address}"),
             is_proven=lambda: proven() > 1,
             lacks="recorded watch of services",
         )

@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import always
@@ -46,7 +46,7 @@ class Bindings(Rule):
                 self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
             return
         if life.binding is not None:
-            self._check_after(version, life.binding, self.clocks.window(life.binding.request))
+            self._check_after(version, life.binding, self.clocks.find_window(life.binding.request))
         if node and self.history.coverage.names:
             self._check_node(version, known, node)
 
@@ -59,7 +59,7 @@ class Bindings(Rule):
         node = self.history.latest["nodes"].get(f"/{outcome.node}")
         if node is None or node.life.is_retired or node.at > window.first:
             self._check_deleted_node(outcome, window)
-        versions = self.history.versions("pods", name, window.first)
+        versions = self.history.list_versions_since("pods", name, window.first)
         pod_versions = [candidate for candidate in versions if candidate.life.uid == outcome.uid or not outcome.uid]
         # The logs have no version of the pod, or several pods have had its name.
         if not pod_versions or pod_versions[-1].life is not pod_versions[0].life:
@@ -72,12 +72,12 @@ class Bindings(Rule):
         life = pod_versions[0].life
         self._check_twice(life.binding or self._unplaced.pop((name, outcome.uid), None), outcome)
         life.binding = outcome
-        if pod_versions[0].at <= window.first and (old_node := node_of(pod_versions[0])):
+        if pod_versions[0].at <= window.first and (old_node := get_logged_node(pod_versions[0])):
             self.violated(
                 ONCE,
                 f"pod {name} is bound to {outcome.node}, although it is on {old_node}",
                 (pod_versions[0].place, f"{name} is on {old_node}"),
-                (request.place, f"{name} is bound to {outcome.node} at {time_text(request.began)}"),
+                (request.place, f"{name} is bound to {outcome.node} at {format_timestamp(request.began)}"),
                 is_certain=partial(self.clocks.confirms, window._replace(before=None)),
             )
         for version in pod_versions:
@@ -92,7 +92,7 @@ class Bindings(Rule):
 
     def _check_after(self, version: Version, binding: Outcome, window: Window) -> None:
         """Check that a version of a pod has the binding's node, unless the version may have been replaced before the binding."""
-        node = node_of(version)
+        node = get_logged_node(version)
         request = binding.request
         if node is None:
             return
@@ -115,7 +115,7 @@ class Bindings(Rule):
             elif (
                 window.before is not None
                 and window.before.at > window.first
-                and self.history.lasted(version, window.before.at - 1)
+                and self.history.has_lasted(version, window.before.at - 1)
             ):
                 is_certain = partial(self.clocks.confirms, window._replace(after=None))
             else:
@@ -123,7 +123,7 @@ class Bindings(Rule):
         self.violated(
             property_,
             f"pod {binding.name} is bound to {binding.node}, but {state}",
-            (request.place, f"it is bound to {binding.node} at {time_text(request.ended)}"),
+            (request.place, f"it is bound to {binding.node} at {format_timestamp(request.ended)}"),
             (version.place, f"it {state} at resourceVersion {version.at}"),
             is_certain=lambda: is_certain() and self.history.has_lost_nothing(),
         )
@@ -139,8 +139,8 @@ class Bindings(Rule):
 
     def _check_deleted_node(self, binding: Outcome, window: Window) -> None:
         request = binding.request
-        versions, are_all = self.history.during("nodes", f"/{binding.node}", window.first, window.last)
-        line = request.place, f"{binding.name} is bound to it at {time_text(request.began)}"
+        versions, are_all = self.history.find_versions_during("nodes", f"/{binding.node}", window.first, window.last)
+        line = request.place, f"{binding.name} is bound to it at {format_timestamp(request.began)}"
         if are_all:
             self.checked(EXISTING)
         if are_all and not versions:
@@ -153,12 +153,12 @@ class Bindings(Rule):
                 self.violated(
                     EXISTING,
                     f"pod {binding.name} is bound to {binding.node}, which was deleted",
-                    (deletion.place, f"{binding.node} is deleted at {time_text(deletion.ended)}"),
+                    (deletion.place, f"{binding.node} is deleted at {format_timestamp(deletion.ended)}"),
                     line,
                     is_certain=partial(self.clocks.precedes, deletion, request),
                 )
 
 
-def node_of(version: Version) -> str | None:
+def get_logged_node(version: Version) -> str | None:
     """Return a pod's nodeName, or None if the logs do not have the content of this version."""
     return version.object.spec.node_name if isinstance(version.object, Pod) else None

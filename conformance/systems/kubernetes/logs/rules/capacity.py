@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import TERMINAL
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, most, written
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, format_amount, parse_amounts, take_maxima
 
 ID = "bind_within_capacity"
 
@@ -41,7 +41,7 @@ class Capacity(Rule):
                 self._take_pod(version, new, known.object if known is not None else None)
         elif type(new) is Node and new.status.allocatable:
             allocatable = self._allocatable.setdefault(version.life.name[1:], {})
-            allocatable |= most(allocatable, amounts(new.status.allocatable))
+            allocatable |= take_maxima(allocatable, parse_amounts(new.status.allocatable))
 
     def _take_pod(self, version: Version, new: Pod, old: Object | None) -> None:
         life = version.life
@@ -53,12 +53,14 @@ class Capacity(Rule):
             claim = ledger.claims[life]
             claim.version = version
             if old is not None and new.metadata.generation != old.metadata.generation:
-                ledger.add(version, {name: min(amount, claim.amounts.get(name, 0)) for name, amount in _requests(new).items()})
+                ledger.add(
+                    version, {name: min(amount, claim.amounts.get(name, 0)) for name, amount in _sum_requests(new).items()}
+                )
         elif version.change != facts.DELETED:
             is_bound = type(old) is Pod and not old.spec.node_name
             if is_bound or new.status.phase == "Running" or (old is None and version.change != facts.ADDED):
                 self._nodes[life] = node
-                requests = _requests(new)
+                requests = _sum_requests(new)
                 self._ledgers[node].add(version, requests)
                 if is_bound and node in self._allocatable:
                     self._check(version, node, requests)
@@ -77,14 +79,14 @@ class Capacity(Rule):
         limits = self._allocatable[node]
         if not requests.keys() <= limits.keys():
             self._check_unlisted(version, self.history.latest["nodes"].get(f"/{node}"), requests, limits)
-        for resource in ledger.exceeded(requests, limits):
+        for resource in ledger.find_exceeded(requests, limits):
             total = ledger.totals[resource]
-            proven = ledger.proven(self.history, resource, version.at)
-            self.findings.suspected(
+            proven = ledger.make_proven_sum(self.history, resource, version.at)
+            self.findings.report_suspicion(
                 ID,
                 f"pod {version.life.name} overcommits {node}: "
-                f"its pods request {written(total)} {resource} of {written(limits[resource])}",
-                *ledger.evidence(resource, lambda claim: f"{claim.version.life.name} is on {node}"),
+                f"its pods request {format_amount(total)} {resource} of {format_amount(limits[resource])}",
+                *ledger.cite_users(resource, lambda claim: f"{claim.version.life.name} is on {node}"),
                 is_proven=lambda: proven() > limits[resource],  # noqa: B023 - the loop ends here
                 lacks="recorded watch of pods",
             )
@@ -98,15 +100,17 @@ class Capacity(Rule):
         resource = next((name for name, amount in requests.items() if amount and name not in limits and name != "pods"), None)
         if node is None or resource is None:
             return
-        self.findings.suspected(
+        self.findings.report_suspicion(
             ID,
-            f"pod {version.life.name} requests {written(requests[resource])} {resource}, but {node.life.name[1:]} has none",
+            f"pod {version.life.name} requests {format_amount(requests[resource])} {resource}, but {node.life.name[1:]} has none",
             (node.place, f"its status.allocatable lacks {resource}"),
             (version.place, "the pod is bound"),
-            is_proven=lambda: self.history.outlasted(node, version.at) or (node.next_at > version.at and resource not in limits),
+            is_proven=lambda: (
+                self.history.has_outlasted(node, version.at) or (node.next_at > version.at and resource not in limits)
+            ),
             lacks="recorded watch of nodes",
         )
 
 
-def _requests(pod: Pod) -> Amounts:
-    return pod.spec.total("requests") | {"pods": ONE}
+def _sum_requests(pod: Pod) -> Amounts:
+    return pod.spec.sum_resources("requests") | {"pods": ONE}

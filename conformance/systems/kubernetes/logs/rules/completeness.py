@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import cached_property
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ETCD, PARTIAL
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.silence import SILENCE_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
@@ -41,7 +41,7 @@ class Completeness(Rule):
             self._decide(*unseen, version)
         for stream in self._coverage.selective.get(life.resource, ()):
             self._check_selected(version, stream)
-        expected = self._coverage.streams(life.resource, life.name, version.at)
+        expected = self._coverage.find_covering_streams(life.resource, life.name, version.at)
         if not expected:
             return
         if version.write is not None:
@@ -54,7 +54,7 @@ class Completeness(Rule):
             self._report(version, missing, version.witness.place)
         elif missing:
             self._unseen[life.resource, life.name] = version, missing
-            if len(self._unseen) > SUSPECTED:
+            if len(self._unseen) > MAX_SUSPECTED:
                 self._decide(*self._unseen.pop(next(iter(self._unseen))), None)
 
     def end(self) -> None:

@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Outcome, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, PROPERTIES, SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
-from kubeproof.conformance.systems.kubernetes.rules.checker import rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.placement import only_own_pods_are_bound
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
@@ -48,14 +48,14 @@ from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
 RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
-UNREAD = frozenset({EVENTS, "leases"})
+IGNORED_RESOURCES = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
 
 
-def rules_for_logs() -> list[Rule]:
+def select_rules_for_logs() -> list[Rule]:
     """Return the rules that need nothing but writes, except for guarantees that this folder checks even in logs with gaps."""
     own = {id_ for property_ in PROPERTIES for id_ in find_ids(property_.id)}
-    on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
+    on_writes = [rule for rule in select_rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
     return [rule for rule in on_writes if rule.id not in own]
 
 
@@ -77,7 +77,7 @@ class Controllers(of_logs.Rule):
         self._consumer: Consumer[Notice, Summary] = self._tallies
         self._summary = self._tallies.finish()
         self._sequencer = Sequencer(self.history, self._announce_version, self._announce_outcome)
-        self._rejected: deque[Outcome] = deque(maxlen=SUSPECTED)
+        self._rejected: deque[Outcome] = deque(maxlen=MAX_SUSPECTED)
         """A former leader that resumes tries to renew its Lease. That shows it even if the logs start after its tenure."""
 
     @property
@@ -103,7 +103,7 @@ class Controllers(of_logs.Rule):
                 self._announce_later(Renewed(life.name, write.began))
             if write.is_new:
                 self._sequencer.pass_write(write)
-        if life.resource in UNREAD:
+        if life.resource in IGNORED_RESOURCES:
             return
         self._sequencer.take_version(version)
         if write is not None and write.sender and _hides_a_step(version) and self.clocks.has_write_since(write):
@@ -118,7 +118,7 @@ class Controllers(of_logs.Rule):
         if outcome.result == facts.CONFLICT and outcome.name in COMPONENT_LEASES:
             self._rejected.append(outcome)
         may_have_written = outcome.request.verb != "get" and outcome.result in (*facts.SUCCESSES, facts.UNKNOWN)
-        if may_have_written and outcome.request.sender and outcome.resource not in UNREAD:
+        if may_have_written and outcome.request.sender and outcome.resource not in IGNORED_RESOURCES:
             self._sequencer.take_outcome(outcome)
 
     def listed(self, listing: Listing) -> None:
@@ -126,11 +126,11 @@ class Controllers(of_logs.Rule):
             self._announce_later(Listed(listing.resource))
 
     def retired(self, life: Life) -> None:
-        if life.absence is not None and life.removal is None and life.resource not in UNREAD:
-            self._sequencer.later(partial(self._announce_absence, life))
+        if life.absence is not None and life.removal is None and life.resource not in IGNORED_RESOURCES:
+            self._sequencer.defer(partial(self._announce_absence, life))
 
     def end(self) -> None:
-        self._sequencer.end()
+        self._sequencer.finish()
         self._summary = self._consumer.finish()
         for rule in self.rules:
             tally = self._summary.tallies[rule.id]
@@ -159,7 +159,7 @@ class Controllers(of_logs.Rule):
             self._consumer.take(Vanished(life.resource, life.name, life.uid))
 
     def _announce_later(self, notice: Notice) -> None:
-        self._sequencer.later(partial(self._consumer.take, notice))
+        self._sequencer.defer(partial(self._consumer.take, notice))
 
     # ---- verdicts
 

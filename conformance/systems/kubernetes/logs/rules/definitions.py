@@ -30,7 +30,7 @@ def find_definition(sighting: Sighting) -> str:
     return "" if _BUILT_IN.fullmatch(group) else f"/{plural}.{group}"
 
 
-def values_to_explain(first: Sighting, difference: Difference) -> list[Any]:
+def list_values_to_explain(first: Sighting, difference: Difference) -> list[Any]:
     """Return the values of which one must come from a schema, as a default or as None by pruning. It is empty if none can."""
     has_both = difference.first is not None and difference.second is not None
     is_stored = first.source == facts.WRITE or (has_both and first.change in (facts.ADDED, facts.MODIFIED))
@@ -41,17 +41,17 @@ def values_to_explain(first: Sighting, difference: Difference) -> list[Any]:
 
 def explains(definition: bytes, path: Path, value: Any) -> bool:
     """Whether a server with this definition may return a value that is not stored."""
-    versions = _child(_child(msgspec.json.decode(definition), "spec"), "versions")
+    versions = _get_child(_get_child(msgspec.json.decode(definition), "spec"), "versions")
     if not isinstance(versions, list):
         return False
     for version in versions:
-        schema = _child(_child(version, "schema"), "openAPIV3Schema")
+        schema = _get_child(_get_child(version, "schema"), "openAPIV3Schema")
         for key in path:
-            if isinstance(_child(schema, "default"), dict | list) and value is not None:
+            if isinstance(_get_child(schema, "default"), dict | list) and value is not None:
                 return True  # the value is a part of this default
             if schema is not None:
-                schema = _field_of(schema, key)
-        default = _child(schema, "default")
+                schema = _find_field_schema(schema, key)
+        default = _get_child(schema, "default")
         is_pruned = value is None and schema is None
         is_defaulted = value is not None and (default == value or isinstance(default, dict | list))
         if is_pruned or is_defaulted:
@@ -59,13 +59,13 @@ def explains(definition: bytes, path: Path, value: Any) -> bool:
     return False
 
 
-def _field_of(schema: Any, key: str | int) -> Any:
+def _find_field_schema(schema: Any, key: str | int) -> Any:
     """Return the schema of a field, or None if it is pruned."""
-    unknown = schema if _child(schema, "x-kubernetes-preserve-unknown-fields") else None
+    unknown = schema if _get_child(schema, "x-kubernetes-preserve-unknown-fields") else None
     if isinstance(key, int):
-        return _child(schema, "items") or unknown
-    return _child(_child(schema, "properties"), key) or _child(schema, "additionalProperties") or unknown
+        return _get_child(schema, "items") or unknown
+    return _get_child(_get_child(schema, "properties"), key) or _get_child(schema, "additionalProperties") or unknown
 
 
-def _child(value: Any, key: str) -> Any:
+def _get_child(value: Any, key: str) -> Any:
     return value.get(key) if isinstance(value, dict) else None

@@ -12,9 +12,9 @@ import msgspec
 from msgspec import Raw
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import body_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import parse_body
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
-from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, differences
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, find_field_differences
 from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_loss, is_stored
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Metadata, Pod, decode_document
@@ -25,7 +25,7 @@ EFFECT = "write_takes_effect"
 GENERATION = "generation_counts_changes"
 POLICIES = "mutatingadmissionpolicies"
 WORKLOADS = frozenset({"deployments", "replicasets", "statefulsets", "replicationcontrollers"})
-COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionbudgets", "ingresses", "networkpolicies"}
+WITH_GENERATION = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionbudgets", "ingresses", "networkpolicies"}
 """The built-in resources whose generation the server maintains. Others may keep whatever a client has sent."""
 
 
@@ -58,7 +58,7 @@ class Effects(Rule):
         if not outcome.sent or outcome.result != facts.ACCEPTED:
             return
         request = outcome.request
-        versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
+        versions, are_all = self.history.find_versions_during(outcome.resource, outcome.name, window.first, window.last)
         if are_all and versions and all(version.exists and version.is_whole for version in versions):
             self.checked(EFFECT)
             losses = [_find_loss(outcome.sent, version, request) for version in versions]
@@ -86,7 +86,7 @@ class Effects(Rule):
 
         Unlike webhooks, these leave no trace in the audit event.
         """
-        self.findings.suspected(
+        self.findings.report_suspicion(
             EFFECT,
             f"the {request.verb} of {version.what} succeeds with {sent} in {field}, but the object has {stored}",
             (version.place, f"{field} is {stored} at resourceVersion {version.at}"),
@@ -97,7 +97,7 @@ class Effects(Rule):
 
     def _check_generation(self, version: Version, known: Version, old: Metadata, new: Metadata) -> None:
         resource = version.life.resource
-        if (resource not in COUNTED and "." not in resource) or version.fullest.form != known.fullest.form:
+        if (resource not in WITH_GENERATION and "." not in resource) or version.fullest.form != known.fullest.form:
             return
         self.checked(GENERATION)
         is_status = version.write is not None and version.write.is_new and version.write.subresource == "status"
@@ -119,7 +119,7 @@ class Effects(Rule):
 
 
 def _find_loss(sent: bytes, version: Version, request: Request) -> Difference | None:
-    return find_loss(body_of(Raw(sent), "update"), decode_document(version.fullest.content), version.life.resource, request)
+    return find_loss(parse_body(Raw(sent), "update"), decode_document(version.fullest.content), version.life.resource, request)
 
 
 def _find_change(old: Version, new: Version) -> Difference | None:
@@ -131,7 +131,7 @@ def _find_change(old: Version, new: Version) -> Difference | None:
     one, other = (msgspec.json.decode(decode_document(version.fullest.content).spec or b"null") for version in (old, new))
     if isinstance(one, dict) and isinstance(other, dict):
         one, other = ({key: spec[key] for key in spec if one.get(key) != other.get(key)} for spec in (one, other))
-    for change in differences(("spec",), one, other):
+    for change in find_field_differences(("spec",), one, other):
         if (change.first not in (None, "") and change.second is not None) or is_stored(new.life.resource, change):
             return change
     return None

@@ -9,7 +9,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, seconds_between, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import (
+    CLOCKS_DIFFER_S,
+    Moment,
+    format_timestamp,
+    measure_seconds_between,
+)
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
@@ -29,15 +34,15 @@ class Elections(Rule):
         self._tenures: dict[str, Tenure] = {}
 
     def changed(self, version: Version, known: Version | None) -> None:
-        new = election_in(version)
+        new = get_election_spec(version)
         if new is None or not version.exists:
             return
         life = version.life
         begin = self._moments.get(life)
-        self._moments[life] = self.clocks.moment(version.write)
+        self._moments[life] = self.clocks.bound_change_time(version.write)
         holder = new.holder_identity or ""
         self._note_tenure(version, new, holder)
-        if known is None or begin is None or (old := election_in(known)) is None:
+        if known is None or begin is None or (old := get_election_spec(known)) is None:
             return
         is_direct = known is version.before and version.is_direct
         self._check_transitions(version, new, known, old, is_direct)
@@ -51,7 +56,7 @@ class Elections(Rule):
 
     def _note_tenure(self, version: Version, spec: LeaseSpec, holder: str) -> None:
         lease = version.life.name
-        time = version.write.ended if version.write else seconds_between(time_text(0), spec.renew_time or "")
+        time = version.write.ended if version.write else measure_seconds_between(format_timestamp(0), spec.renew_time or "")
         if time is None or lease in self.processes.without_bodies:
             return
         line = Line(time, version.place)
@@ -89,7 +94,7 @@ class Elections(Rule):
         write = version.write
         if write is None or not write.actor or holder not in self.processes.holders.get(name, ()):
             return
-        role = self.processes.role(write.actor, name)
+        role = self.processes.find_role(write.actor, name)
         if role is not None and holder in role.identities:
             if role.has_rivals and not role.is_ambiguous:
                 self.checked("release_only_own")
@@ -108,7 +113,7 @@ class Elections(Rule):
         A candidate measures from when it observed that renewal, which is never earlier than the time written in it.
         """
         duration_s = old.lease_duration_seconds or 0
-        passed = seconds_between(old.renew_time or "", new.renew_time or "")
+        passed = measure_seconds_between(old.renew_time or "", new.renew_time or "")
         self.checked("lease_takeover_after_expiry")
         if not old.holder_identity:
             return
@@ -129,7 +134,7 @@ class Elections(Rule):
             )
 
 
-def election_in(version: Version) -> LeaseSpec | None:
+def get_election_spec(version: Version) -> LeaseSpec | None:
     """Return the spec of a Lease for which processes compete, or None for one that is only a heartbeat, such as a node's."""
     lease = version.object
     if type(lease) is not Lease:

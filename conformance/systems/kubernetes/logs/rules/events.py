@@ -8,31 +8,34 @@ facts/streams.py. Whether a watch has missed a change that another log has is ch
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, PRINTED, Delivered, Stream
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 
 
-class Events(Rule):
+class WatchEvents(Rule):
     """Compares each event with what its watch has delivered before."""
 
     def streamed(self, stream: Stream, type_: str, event: Sighting) -> None:
         if type_ == BOOKMARK:
             self._check_bookmark(stream, event)
             return
-        last = stream.last_of(event)
+        last = stream.find_previous_event(event)
         if stream.latest_place or last:
             self.checked("watch_unique")
             self.checked("watch_ordered")
         if last and last.at == event.at:
             self.violated(
-                "watch_unique", f"{_delivers(stream, event)} a second time", (last.place, "the first time"), _line(type_, event)
+                "watch_unique",
+                f"{_describe_delivery(stream, event)} a second time",
+                (last.place, "the first time"),
+                _cite_event(type_, event),
             )
             return
         self._check_order(stream, type_, event, last)
         if event.form != PARTIAL and stream.selects(event.name, event.content) is False:
-            reason = f"{_delivers(stream, event)}, which its namespace or selectors exclude"
-            self.violated("watch_reliable", reason, _line(type_, event))
+            reason = f"{_describe_delivery(stream, event)}, which its namespace or selectors exclude"
+            self.violated("watch_reliable", reason, _cite_event(type_, event))
         if type_ not in (PRINTED, "PUT"):
             self._check_type(stream, type_, event, last)
 
@@ -44,25 +47,25 @@ class Events(Rule):
             reason = f"{stream.name} delivers a bookmark at resourceVersion {bookmark.at} after it has reached {stream.reached}"
             place = stream.bookmark_place if stream.bookmarked > stream.latest else stream.latest_place
             earlier = [(place, "an earlier event")] if place else []
-            self.violated("watch_bookmark", reason, *earlier, _line(BOOKMARK, bookmark))
+            self.violated("watch_bookmark", reason, *earlier, _cite_event(BOOKMARK, bookmark))
 
     def _check_order(self, stream: Stream, type_: str, event: Sighting, last: Delivered | None) -> None:
         if stream.bookmark_place:
             self.checked("watch_bookmark")
             if event.at <= stream.bookmarked:
                 bookmark = stream.bookmark_place, f"bookmark at resourceVersion {stream.bookmarked}"
-                reason = f"{_delivers(stream, event)} after a bookmark at {stream.bookmarked}"
-                self.violated("watch_bookmark", reason, bookmark, _line(type_, event))
+                reason = f"{_describe_delivery(stream, event)} after a bookmark at {stream.bookmarked}"
+                self.violated("watch_bookmark", reason, bookmark, _cite_event(type_, event))
         if stream.resumed:
             self.checked("watch_resumable")
             if event.at <= stream.resumed:
-                reason = f"{_delivers(stream, event)}, although it continues from {stream.resumed}"
-                self.violated("watch_resumable", reason, _line(type_, event))
+                reason = f"{_describe_delivery(stream, event)}, although it continues from {stream.resumed}"
+                self.violated("watch_resumable", reason, _cite_event(type_, event))
         if stream.latest_place and stream.is_sorted and event.at < stream.latest:
             last = Delivered(stream.latest, stream.latest_place, "")
         if last and event.at < last.at:
-            reason = f"{_delivers(stream, event)} after a change at {last.at}"
-            self.violated("watch_ordered", reason, (last.place, f"resourceVersion {last.at}"), _line(type_, event))
+            reason = f"{_describe_delivery(stream, event)} after a change at {last.at}"
+            self.violated("watch_ordered", reason, (last.place, f"resourceVersion {last.at}"), _cite_event(type_, event))
 
     def _check_type(self, stream: Stream, type_: str, event: Sighting, last: Delivered | None) -> None:
         """Check that an object is ADDED, then MODIFIED, then DELETED. With a selector, it may then be ADDED again."""
@@ -71,20 +74,22 @@ class Events(Rule):
             self.checked("no_change_after_delete")
         if last is None:
             if stream.is_listed and type_ != "ADDED":
-                reason = f"{_delivers(stream, event)} as {type_}, but neither its list nor an event has added it"
-                self.violated("watch_reliable", reason, _line(type_, event))
+                reason = f"{_describe_delivery(stream, event)} as {type_}, but neither its list nor an event has added it"
+                self.violated("watch_reliable", reason, _cite_event(type_, event))
         elif not is_present and (type_ != "ADDED" or (stream.shows_all and last.uid == event.uid != "")):
             property_ = "no_change_after_delete" if last.uid == event.uid else "watch_reliable"
-            reason = f"{_delivers(stream, event)} as {type_} after its deletion"
-            self.violated(property_, reason, (last.place, "it is DELETED"), _line(type_, event))
+            reason = f"{_describe_delivery(stream, event)} as {type_} after its deletion"
+            self.violated(property_, reason, (last.place, "it is DELETED"), _cite_event(type_, event))
         elif is_present and type_ == "ADDED":
-            reason = f"{_delivers(stream, event)} as ADDED, but it was not DELETED before"
-            self.violated("watch_reliable", reason, (last.place, f"it exists at resourceVersion {last.at}"), _line(type_, event))
+            reason = f"{_describe_delivery(stream, event)} as ADDED, but it was not DELETED before"
+            self.violated(
+                "watch_reliable", reason, (last.place, f"it exists at resourceVersion {last.at}"), _cite_event(type_, event)
+            )
 
 
-def _delivers(stream: Stream, event: Sighting) -> str:
-    return f"{stream.name} delivers {described(event.resource, event.name)} at resourceVersion {event.at}"
+def _describe_delivery(stream: Stream, event: Sighting) -> str:
+    return f"{stream.name} delivers {describe_named_object(event.resource, event.name)} at resourceVersion {event.at}"
 
 
-def _line(type_: str, event: Sighting) -> tuple[int, str]:
+def _cite_event(type_: str, event: Sighting) -> tuple[int, str]:
     return event.place, f"{type_} at resourceVersion {event.at}"

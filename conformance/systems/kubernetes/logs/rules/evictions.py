@@ -12,7 +12,7 @@ from functools import partial
 
 from msgspec import Struct
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, measure_seconds_between
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec, Node
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
@@ -47,7 +47,7 @@ class Evictions(Rule):
         new = version.object
         if type(new) is Lease:
             if version.life.name.startswith(IN_NODE_LEASES):
-                renewal = _Renewal(version.fullest.place, new.spec, self.clocks.moment(version.write))
+                renewal = _Renewal(version.fullest.place, new.spec, self.clocks.bound_change_time(version.write))
                 self._renewals[version.life.name].append(renewal)
         elif type(new) is Node:
             self._take_node(version, new)
@@ -80,7 +80,7 @@ class Evictions(Rule):
         if len(renewals) < 2:
             return False
         lease = renewals[0].lease
-        passed = seconds_between(lease.renew_time or "", time or "")
+        passed = measure_seconds_between(lease.renew_time or "", time or "")
         return passed is not None and passed + CLOCKS_DIFFER_S < (lease.lease_duration_seconds or 0)
 
     def _check(self, name: str, version: Version, time: str | None) -> None:
@@ -97,5 +97,5 @@ class Evictions(Rule):
                 (renewal.place, f"{name} renews its Lease at {renewal.lease.renew_time}"),
                 (latest.place, f"{name} renews its Lease again"),
                 (version.place, f"{name} gets the taint at {time}"),
-                is_certain=partial(self.clocks.is_within, seconds, renewal.at, self.clocks.moment(version.write)),
+                is_certain=partial(self.clocks.is_within, seconds, renewal.at, self.clocks.bound_change_time(version.write)),
             )

@@ -10,14 +10,14 @@ from __future__ import annotations
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Life, Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 
 KEPT = "acknowledged_write_is_kept"
-_UNPLACED = (facts.ACCEPTED, facts.DELETING, facts.REMOVED)
+_ACCEPTED_RESULTS = (facts.ACCEPTED, facts.DELETING, facts.REMOVED)
 """With these results, the precondition of a write must have held at some time during its request."""
 
 
@@ -30,7 +30,7 @@ class Absences(Rule):
     def note_absence(self, version: Version, absence: Absence) -> None:
         """Record that the object of this version no longer exists, and check that against what is known already."""
         life = version.life
-        if absence.by is not None and not version.change & facts.DELETED and self.history.lasted(version, absence.by):
+        if absence.by is not None and not version.change & facts.DELETED and self.history.has_lasted(version, absence.by):
             life.until = max(life.until, absence.by)
         life.absence = life.absence or absence
         self.refute(life, absence)
@@ -44,7 +44,7 @@ class Absences(Rule):
             proof = (life.place, f"it exists up to resourceVersion {life.until} at least")
             is_later = absence.is_certain
         elif read is not None and request is not None and self.clocks.precedes(request, read):
-            proof = read.place, f"the {read.verb} that started at {time_text(read.began)} finds it"
+            proof = read.place, f"the {read.verb} that started at {format_timestamp(read.began)} finds it"
 
             def is_later() -> bool:
                 return absence.is_certain() and self.clocks.precedes(request, read)
@@ -71,12 +71,16 @@ class Existence(Absences):
 
     def responded(self, outcome: Outcome, window: Window) -> None:
         result = outcome.result
-        if outcome.request.expected and result in _UNPLACED and (result, outcome.request.verb) != (facts.REMOVED, "delete"):
+        if (
+            outcome.request.expected
+            and result in _ACCEPTED_RESULTS
+            and (result, outcome.request.verb) != (facts.REMOVED, "delete")
+        ):
             self._check_precondition(outcome, window)
         if result == facts.DELETING:
             self._note_deleting(outcome, window)
         if result in (facts.FOUND, facts.NOT_FOUND, facts.REMOVED) or (result in facts.SUCCESSES and self.history.coverage.names):
-            versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
+            versions, are_all = self.history.find_versions_during(outcome.resource, outcome.name, window.first, window.last)
             own_versions = [
                 version for version in versions if "" in (outcome.uid, version.life.uid) or version.life.uid == outcome.uid
             ]
@@ -89,7 +93,7 @@ class Existence(Absences):
 
     def _check_precondition(self, outcome: Outcome, window: Window) -> None:
         request = outcome.request
-        versions = self.history.versions(outcome.resource, outcome.name, window.first)
+        versions = self.history.list_versions_since(outcome.resource, outcome.name, window.first)
         if not versions or (earlier := versions[0]).at > window.first or not earlier.exists:
             return
         self.checked("cas_no_lost_update")
@@ -99,12 +103,12 @@ class Existence(Absences):
                 f"the {request.verb} of {earlier.what} with resourceVersion {request.expected} is accepted, "
                 f"but the object had {earlier.at}",
                 (earlier.place, f"{earlier.what} had {earlier.at}"),
-                (request.place, f"it is accepted at {time_text(request.ended)}"),
+                (request.place, f"it is accepted at {format_timestamp(request.ended)}"),
                 is_certain=lambda: self.clocks.confirms(window._replace(before=None)) and self.history.has_lost_nothing(),
             )
 
     def _note_deleting(self, outcome: Outcome, window: Window) -> None:
-        versions = self.history.versions(outcome.resource, outcome.name, window.first)
+        versions = self.history.list_versions_since(outcome.resource, outcome.name, window.first)
         # An eviction names no uid. It is about the pod that has the name before and after it.
         uid = outcome.uid or (versions[0].life.uid if versions and versions[0].at <= window.first else None)
         for version in versions:
@@ -122,12 +126,12 @@ class Existence(Absences):
             return
         if read is not None and self.clocks.precedes(request, read):
             window = Window(request, window.after, read)
-        elif window.last is None or not self.history.lasted(version, window.last):
+        elif window.last is None or not self.history.has_lasted(version, window.last):
             return
         self.violated(
             KEPT,
             f"{version.what} is not being deleted, although its eviction or deletion was accepted",
-            (request.place, f"it is accepted at {time_text(request.ended)}"),
+            (request.place, f"it is accepted at {format_timestamp(request.ended)}"),
             (version.place, f"it has no deletionTimestamp at resourceVersion {version.at}"),
             is_certain=partial(self.clocks.confirms, window),
         )
@@ -141,7 +145,7 @@ class Existence(Absences):
             reason = f"the {request.verb} of {first.what} gets 404, but the object exists before and after"
             lines = (
                 (first.place, f"it exists at resourceVersion {first.at}"),
-                (request.place, f"404 at {time_text(request.ended)}"),
+                (request.place, f"404 at {format_timestamp(request.ended)}"),
             )
             last = next(version for version in reversed(versions) if version.life is first.life)
             self.note_absence(last, Absence(KEPT, reason, lines, window.last, request, partial(self.clocks.confirms, window)))
@@ -168,16 +172,16 @@ class Existence(Absences):
             verb = outcome.subresource if request.verb == "create" and outcome.subresource else request.verb
             self.violated(
                 property_,
-                f"the {verb} of {described(outcome.resource, outcome.name)} is accepted, but {problem}",
+                f"the {verb} of {describe_named_object(outcome.resource, outcome.name)} is accepted, but {problem}",
                 *[(version.place, f"its last change has resourceVersion {version.at}") for version in versions[-1:]],
-                (request.place, f"it is accepted at {time_text(request.ended)}"),
+                (request.place, f"it is accepted at {format_timestamp(request.ended)}"),
                 is_certain=partial(self.clocks.confirms, window),
             )
 
     def _check_removal(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
         """Check the preconditions of a request that has removed an object, and record the object's absence."""
         request = outcome.request
-        what = described(outcome.resource, outcome.name)
+        what = describe_named_object(outcome.resource, outcome.name)
         if request.expected_uid and outcome.uid:
             self.checked("delete_hits_uid")
             if request.expected_uid != outcome.uid:
@@ -204,7 +208,7 @@ class Existence(Absences):
                 self.violated(
                     "cas_no_lost_update", reason, (states[-1].place, f"{what} had {latest}"), (request.place, "it is removed")
                 )
-        line = request.place, f"its {request.verb} is accepted at {time_text(request.ended)}"
+        line = request.place, f"its {request.verb} is accepted at {format_timestamp(request.ended)}"
         is_certain = partial(self.clocks.confirms, window._replace(after=None))
         self.note_absence(
             versions[-1], Absence(KEPT, f"{what} still exists after it was removed", (line,), window.last, request, is_certain)

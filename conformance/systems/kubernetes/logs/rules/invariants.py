@@ -14,7 +14,7 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED, Listing
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import resource_named
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
@@ -30,8 +30,8 @@ class UsersInvariant(Rule):
 
     def __init__(self, invariant: Invariant, shared: Shared) -> None:
         super().__init__(shared)
-        self._invariant = invariant.resolved([*KINDS, *_custom_kinds(invariant.names)])
-        self._objects: dict[str, dict[Life, Any]] = {_resource(kind): {} for kind in self._invariant.kinds}
+        self._invariant = invariant.resolve([*KINDS, *_make_custom_kinds(invariant.names)])
+        self._objects: dict[str, dict[Life, Any]] = {_name_resource(kind): {} for kind in self._invariant.kinds}
         self._is_about_each = invariant.is_about_each and not invariant.is_eventual
         self._last: tuple[int, int, str] | None = None
         self._is_true = True
@@ -100,14 +100,14 @@ class UsersInvariant(Rule):
             self.findings.obstacles.setdefault(name, why)
 
     def _holds(self, only: Sequence[Any] | None = None) -> bool:
-        return self._invariant.holds(lambda kind: only or [*self._objects[_resource(kind)].values()])
+        return self._invariant.holds(lambda kind: only or [*self._objects[_name_resource(kind)].values()])
 
 
-def _resource(kind: Kind) -> str:
-    return resource_named(kind.plural, kind.group)
+def _name_resource(kind: Kind) -> str:
+    return qualify_resource(kind.plural, kind.group)
 
 
-def _custom_kinds(names: Sequence[str]) -> list[Kind]:
+def _make_custom_kinds(names: Sequence[str]) -> list[Kind]:
     """Return a kind for each name of a custom resource. Logs have no definitions, so the name must be PLURAL.GROUP."""
     parts = [name.lower().partition(".") for name in names]
-    return [Kind(group, "v1", plural, plural) for plural, _, group in parts if resource_named(plural, group) != plural]
+    return [Kind(group, "v1", plural, plural) for plural, _, group in parts if qualify_resource(plural, group) != plural]

@@ -15,12 +15,12 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec, described
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Unfenced, writing
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Unfenced, phrase_write
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.rules.elections import election_in
+from kubeproof.conformance.systems.kubernetes.logs.rules.elections import get_election_spec
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 UNGUARDED = frozenset({"leases", "leasecandidates"})
@@ -41,11 +41,11 @@ class Candidates(Rule):
     def note_holder(self, role: Role) -> None:
         """Record that a process has written while it held its Lease. That counts as a check only if it has a rival."""
         if role.is_ambiguous:
-            self.cannot_tell(role.lease)
+            self.note_indistinguishable(role.lease)
         elif role.has_rivals:
             self.checked(ONE_LEADER)
 
-    def cannot_tell(self, lease: str) -> None:
+    def note_indistinguishable(self, lease: str) -> None:
         """Leave the properties unchecked, because two candidates look like one process."""
         why = f"the candidates for Lease {lease} cannot be told apart: give each its own user, certificate or address"
         self.findings.obstacles.setdefault(ONE_LEADER, why)
@@ -60,7 +60,7 @@ class Candidates(Rule):
     def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
         """Record a write that a process has made while another held its Lease. `tenure` tells that holder's tenures apart."""
         key = (self.processes.actors[write.actor].process, lease, holder)
-        role = self.processes.role(write.actor, lease)
+        role = self.processes.find_role(write.actor, lease)
         identity = min(role.identities, default="") if role else ""
         self.unfenced.setdefault((key, tenure), Unfenced(*key, identity)).add(write, what)
 
@@ -98,41 +98,41 @@ class Leaders(Candidates):
     def responded(self, outcome: Outcome, _window: Window) -> None:
         request = outcome.request
         if outcome.result in facts.SUCCESSES and outcome.resource not in UNGUARDED and self.processes.roles(request.actor):
-            what = described(outcome.resource, outcome.name)
-            self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else writing(request.verb, what)))
+            what = describe_named_object(outcome.resource, outcome.name)
+            self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else phrase_write(request.verb, what)))
 
     def _take(self, request: Request, what: str) -> None:
         """Accept a write of the current holder immediately, and defer any other until the history has passed its end."""
         if request.is_new:
             for role in self.processes.roles(request.actor):
                 lease = self.history.latest["leases"].get(role.lease)
-                if lease is not None and (spec := election_in(lease)) and spec.holder_identity in role.identities:
+                if lease is not None and (spec := get_election_spec(lease)) and spec.holder_identity in role.identities:
                     self.note_holder(role)
                     return
-        self.agenda.after(request, partial(self._check, _Write(request, writing(request.verb, what))))
+        self.agenda.run_after(request, partial(self._check, _Write(request, phrase_write(request.verb, what))))
 
     def _check_handover(self, version: Version, known: Version) -> None:
         """Detect a handover between two holders that look like one process.
 
         Unless that is a restart, writes cannot be attributed.
         """
-        old = election_in(known)
-        new = election_in(version)
-        role = self.processes.role(version.write.actor, version.life.name) if version.write else None
+        old = get_election_spec(known)
+        new = get_election_spec(version)
+        role = self.processes.find_role(version.write.actor, version.life.name) if version.write else None
         if role is not None and old is not None and new is not None:
             last = old.holder_identity or self._last_holders.get(role.lease)
             if last and new.holder_identity and new.holder_identity != last and last in role.identities:
                 # Components call themselves HOST_UUID.
                 is_restart = role.has_rivals and last.partition("_")[0] == new.holder_identity.partition("_")[0]
                 if not is_restart:
-                    self.cannot_tell(role.lease)
+                    self.note_indistinguishable(role.lease)
             self._last_holders[role.lease] = new.holder_identity or last or ""
 
     def _check(self, write: _Write) -> None:
         """Report a write if, at all revisions at which it may have taken effect, its sender held none of its Leases."""
         request = write.request
         # If a log is of several servers after all, a write within the difference of their clocks is part of the same incident.
-        window = self.clocks.window(request, is_trusting=True)
+        window = self.clocks.find_window(request, is_trusting=True)
         first = max(window.first, request.at)
         last = window.last
         has_own_version = request.is_new and request.at > 0  # The policy may omit the response of a creation or an update.
@@ -140,8 +140,8 @@ class Leaders(Candidates):
             window = Window(request, None, None)
             first = request.at
             last = request.at
-        held = [self._held_by_others(role, request, first, last) for role in self.processes.roles(request.actor)]
-        if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
+        held = [self._find_foreign_tenure(role, request, first, last) for role in self.processes.roles(request.actor)]
+        if held and all(held) and (lease := held[0]) and (spec := get_election_spec(lease)):
             actor = self.processes.actors[request.actor]
             holder = spec.holder_identity or "nobody"
             if self.clocks.confirms(window):
@@ -158,14 +158,14 @@ class Leaders(Candidates):
                     is_certain=partial(self.clocks.confirms, window),
                 )
 
-    def _held_by_others(self, role: Role, request: Request, first: int, last: int | None) -> Version | None:
+    def _find_foreign_tenure(self, role: Role, request: Request, first: int, last: int | None) -> Version | None:
         """Return the Lease's version at the revision `first`, if the actor certainly did not hold it from there to `last`."""
-        versions = self.history.versions("leases", role.lease, first)
+        versions = self.history.list_versions_since("leases", role.lease, first)
         if not versions or versions[0].at > first:
             return None
         holders = self.processes.holders[role.lease]
         for version, following in zip(versions, [*versions[1:], None], strict=True):
-            spec = election_in(version)
+            spec = get_election_spec(version)
             if spec is None or not version.exists:
                 return None
             if spec.holder_identity not in holders and (spec.holder_identity or not self._is_long_free(version, role, request)):
@@ -176,7 +176,7 @@ class Leaders(Candidates):
                     self._doubt_if_replaced(role, request, spec, versions)
                 return None
             # The actor may have held the Lease in versions that no log has.
-            later = following and election_in(following)
+            later = following and get_election_spec(following)
             is_same_tenure = later and later.lease_transitions == spec.lease_transitions is not None
             if following and not following.is_direct and not is_same_tenure:
                 return None
@@ -186,11 +186,11 @@ class Leaders(Candidates):
 
     def _doubt_if_replaced(self, role: Role, request: Request, held: LeaseSpec, versions: list[Version]) -> None:
         """Note an overlap if another process held the Lease by the end of a request, when its write may have taken effect."""
-        latest = election_in(versions[-1])
+        latest = get_election_spec(versions[-1])
         if latest is None or (latest.holder_identity, latest.lease_transitions) == (held.holder_identity, held.lease_transitions):
             return
         earlier = [version for version in versions if version.write is not None and version.write.ended < request.ended]
-        spec = election_in(earlier[-1]) if earlier else None
+        spec = get_election_spec(earlier[-1]) if earlier else None
         if spec and spec.holder_identity and spec.holder_identity not in role.identities:
             self.note_overlap(request, role.lease, spec.holder_identity)
 
@@ -200,10 +200,10 @@ class Leaders(Candidates):
         Workers may finish a moment after a release. And a holder cannot know that another process has released its Lease.
         """
         write = release.write
-        held = release.before and election_in(release.before)
+        held = release.before and get_election_spec(release.before)
         if write is None or not held or request.began - write.ended <= CLOCKS_DIFFER_S + self.clocks.shown_s:
             return False
-        releaser = self.processes.role(write.actor, role.lease)
+        releaser = self.processes.find_role(write.actor, role.lease)
         return held.holder_identity not in role.identities or (
             releaser is not None and held.holder_identity in releaser.identities
         )

@@ -1,7 +1,8 @@
 """Accounting of a limited resource among live objects, for the rules about node capacity, quotas and cluster IPs.
 
 A `Ledger` sums what each object uses. But logs may lack an object's deletion, so that total can be too high. It only raises a
-suspicion (`exceeded`). A violation needs the `proven` sum, which counts just the objects that are known to have still existed.
+suspicion (`find_exceeded`). A violation needs the `make_proven_sum` sum, which counts just the objects that are known to have
+still existed.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from dataclasses import dataclass
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
 
-EVIDENCE = 5
+MAX_CITED_OBJECTS = 5
 """At most this many of the objects are named in a violation."""
 
 
@@ -47,19 +48,19 @@ class Ledger:
             for resource, amount in claim.amounts.items():
                 totals[resource] -= amount
 
-    def exceeded(self, amounts: Amounts, limits: Amounts) -> list[str]:
+    def find_exceeded(self, amounts: Amounts, limits: Amounts) -> list[str]:
         """Return those resources of `amounts` whose total is above its limit."""
         return [name for name, amount in amounts.items() if amount and name in limits and self.totals[name] > limits[name]]
 
-    def evidence(self, resource: str, text: Callable[[Claim], str]) -> list[tuple[int, str]]:
+    def cite_users(self, resource: str, text: Callable[[Claim], str]) -> list[tuple[int, str]]:
         """Return the lines of the objects that have most recently started to use a resource."""
         claims = [claim for claim in self.claims.values() if claim.amounts.get(resource)]
-        return [(claim.version.place, text(claim)) for claim in claims[-EVIDENCE:]]
+        return [(claim.version.place, text(claim)) for claim in claims[-MAX_CITED_OBJECTS:]]
 
-    def proven(self, history: History, resource: str, at: int) -> Callable[[], int]:
+    def make_proven_sum(self, history: History, resource: str, at: int) -> Callable[[], int]:
         """Return a function that sums what the current objects have certainly used at a revision.
 
         Later lines may raise that sum.
         """
         claims = list(self.claims.values())
-        return lambda: sum(claim.amounts.get(resource, 0) for claim in claims if history.outlasted(claim.version, at))
+        return lambda: sum(claim.amounts.get(resource, 0) for claim in claims if history.has_outlasted(claim.version, at))

@@ -16,9 +16,9 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Listing, Page, Request, Scope
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED, always
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, always
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Absences
@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 ID = "list_consistent"
 
 
-class _Cut(NamedTuple):
+class _PageBreak(NamedTuple):
     """Where a list was cut into pages. `last` is the name up to which they have all items, if that is known."""
 
     at: int
@@ -41,7 +41,7 @@ class Lists(Absences):
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
-        self._cuts: dict[tuple[str, Scope, str], _Cut] = {}
+        self._cuts: dict[tuple[str, Scope, str], _PageBreak] = {}
         """By token, the page that has returned it, or else one that has sent it."""
 
     def listed(self, listing: Listing) -> None:
@@ -53,7 +53,7 @@ class Lists(Absences):
             if not listing.oldest <= at <= (listing.newest or at):
                 self._report(listing, f"was requested at {'exactly' if listing.newest else 'at least'} {listing.oldest}")
         if listing.request is not None:
-            self.agenda.after(listing.request, partial(self._check_time, listing.resource, listing.request))
+            self.agenda.run_after(listing.request, partial(self._check_time, listing.resource, listing.request))
         if listing.items is not None:
             self._check_items(listing, listing.items)
             names = {name for name, _ in listing.items}
@@ -71,7 +71,7 @@ class Lists(Absences):
         after = self._join(listing, page, names) if page.token else ""
         last = max(names, default=after)
         if page.next_token:
-            self._note_cut(listing, page.next_token, _Cut(listing.at, listing.place, page, last))
+            self._note_cut(listing, page.next_token, _PageBreak(listing.at, listing.place, page, last))
             if 0 < page.limit < len(names):  # a server may ignore the limit, but then returns everything
                 self._report(listing, f"has {len(names)} items in a page with the limit {page.limit}")
         elif page.remaining:
@@ -87,7 +87,7 @@ class Lists(Absences):
         """Compare a page with the one that has returned its token. Return the last name of that one, if it is known."""
         cut = self._cuts.get((listing.resource, listing.scope, page.token))
         if cut is None or cut.page.next_token != page.token:
-            self._note_cut(listing, page.token, _Cut(listing.at, listing.place, page, None))
+            self._note_cut(listing, page.token, _PageBreak(listing.at, listing.place, page, None))
             return None
         self.checked(ID)
         problem = ""
@@ -103,20 +103,20 @@ class Lists(Absences):
             self._report(listing, problem, (cut.place, "the previous page"))
         return None if problem else cut.last
 
-    def _note_cut(self, listing: Listing, token: str, cut: _Cut) -> None:
+    def _note_cut(self, listing: Listing, token: str, cut: _PageBreak) -> None:
         other = self._cuts.pop((listing.resource, listing.scope, token), None)
         if other is not None and other.page.token == token == cut.page.next_token and other.at != cut.at:
             self._report(listing, f"is continued at resourceVersion {other.at}", (other.place, "the next page"))
         self._cuts[listing.resource, listing.scope, token] = cut
-        if len(self._cuts) > SUSPECTED:
+        if len(self._cuts) > MAX_SUSPECTED:
             del self._cuts[next(iter(self._cuts))]
 
     def _check_count(self, listing: Listing, count: int, after: str, what: str) -> None:
         """Compare a reported number of items with that of the live objects whose names come after `after`."""
         history = self.history
         at = listing.at
-        later = [version for version in history.live(listing.resource, listing.scope.namespace) if version.life.name > after]
-        least = sum(bool(_is_selected(version, listing.scope)) and history.lasted(version, at) for version in later)
+        later = [version for version in history.iter_live(listing.resource, listing.scope.namespace) if version.life.name > after]
+        least = sum(bool(_is_selected(version, listing.scope)) and history.has_lasted(version, at) for version in later)
         most = None
         if history.knows_all(listing.resource, at, at):
             self.checked(ID)
@@ -143,7 +143,7 @@ class Lists(Absences):
 
     def _check_missing(self, listing: Listing, is_omitted: Callable[[str], bool]) -> None:
         scope = listing.scope
-        for version in self.history.live(listing.resource, scope.namespace):
+        for version in self.history.iter_live(listing.resource, scope.namespace):
             name = version.life.name
             if not is_omitted(name) or not _is_selected(version, scope):
                 continue
@@ -152,24 +152,26 @@ class Lists(Absences):
             lines = (version.place, f"{name} has resourceVersion {version.at}"), (listing.place, "the list")
             if not scope.labels and not scope.fields:
                 self.note_absence(version, Absence(ID, reason, lines, listing.at, listing.request, self.history.has_lost_nothing))
-            elif self.history.lasted(version, listing.at):  # otherwise a change that no log has may have made it cease to match
+            elif self.history.has_lasted(
+                version, listing.at
+            ):  # otherwise a change that no log has may have made it cease to match
                 self.violated(ID, reason, *lines)
 
     def _check_time(self, resource: str, request: Request) -> None:
         """Check that the revision of a consistent list was the store's latest at some time during the request."""
-        window = self.history.window(request)
+        window = self.history.find_window(request)
         after = window.after
         before = window.before
         went_back_at = self.history.went_back_at
         if after is not None or before is not None:
             self.checked(ID)
-        line = request.place, f"a list that started at {time_text(request.began)} has resourceVersion {request.at}"
+        line = request.place, f"a list that started at {format_timestamp(request.began)} has resourceVersion {request.at}"
         if after is not None and after.at > request.at:
             self.violated(
                 ID,
                 f"a list of {resource} has resourceVersion {request.at}, "
                 f"although the store had reached {after.at} before it started",
-                (after.place, f"the {after.verb} returns resourceVersion {after.at} at {time_text(after.ended)}"),
+                (after.place, f"the {after.verb} returns resourceVersion {after.at} at {format_timestamp(after.ended)}"),
                 line,
                 is_certain=partial(self.clocks.confirms, window._replace(before=None)),
             )
@@ -177,7 +179,10 @@ class Lists(Absences):
             self.violated(
                 ID,
                 f"a list of {resource} has resourceVersion {request.at}, but a write that started after it gets only {before.at}",
-                (before.place, f"the {before.verb} that started at {time_text(before.began)} gets resourceVersion {before.at}"),
+                (
+                    before.place,
+                    f"the {before.verb} that started at {format_timestamp(before.began)} gets resourceVersion {before.at}",
+                ),
                 line,
                 is_certain=partial(self.clocks.confirms, window._replace(after=None)),
             )

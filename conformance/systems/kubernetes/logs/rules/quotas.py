@@ -23,12 +23,12 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     ScopeRequirement,
     Service,
     VolumeClaim,
-    resource_named,
+    qualify_resource,
 )
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, plus, written
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, add_amounts, format_amount, parse_amounts
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 ID = "quota_never_exceeded"
@@ -57,13 +57,13 @@ class Quotas(Rule):
 
     def changed(self, version: Version, known: Version | None) -> None:
         if self._accounts:
-            for account in self._accounts.get(_namespace(version.life), {}).values():
+            for account in self._accounts.get(_get_namespace(version.life), {}).values():
                 self._count(account, version)
         if type(version.object) is Quota:
             self._take_quota(version, version.object, known)
 
     def retired(self, life: Life) -> None:
-        if self._accounts and (accounts := self._accounts.get(namespace := _namespace(life))):
+        if self._accounts and (accounts := self._accounts.get(namespace := _get_namespace(life))):
             accounts.pop(life, None)
             for account in accounts.values():
                 account.ledger.remove(life)
@@ -71,20 +71,22 @@ class Quotas(Rule):
                 del self._accounts[namespace]
 
     def _take_quota(self, version: Version, quota: Quota, known: Version | None) -> None:
-        limits = amounts(quota.status.hard)  # Admission reads the limits in the status.
-        namespace = _namespace(version.life)
+        limits = parse_amounts(quota.status.hard)  # Admission reads the limits in the status.
+        namespace = _get_namespace(version.life)
         account = self._accounts[namespace].get(version.life)
         if account is not None and account.limits == limits:
             account.latest = version
             if known is not None and isinstance(known.object, Quota):
-                self._check_status(version, amounts(quota.status.used), known, amounts(known.object.status.used), limits)
+                self._check_status(
+                    version, parse_amounts(quota.status.used), known, parse_amounts(known.object.status.used), limits
+                )
             return
         selector = quota.spec.scope_selector
         scopes = (*map(ScopeRequirement, quota.spec.scopes or ()), *((selector and selector.match_expressions) or ()))
         account = self._accounts[namespace][version.life] = _Account(version, version, limits, scopes)
         for resource in list(self.history.latest):
-            for existing in self.history.live(resource, namespace):
-                if used := _used(existing, account):
+            for existing in self.history.iter_live(resource, namespace):
+                if used := _compute_usage(existing, account):
                     account.ledger.add(existing, used)
 
     def _check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
@@ -93,17 +95,17 @@ class Quotas(Rule):
             if resource in before and used.get(resource, 0) > max(limit, before[resource]):
                 self.violated(
                     ID,
-                    f"quota {version.life.name} has a limit of {written(limit)} {resource}, "
-                    f"but {written(used[resource])} are used",
-                    (known.place, f"{written(before[resource])} are used"),
-                    (version.place, f"{written(used[resource])} are used"),
+                    f"quota {version.life.name} has a limit of {format_amount(limit)} {resource}, "
+                    f"but {format_amount(used[resource])} are used",
+                    (known.place, f"{format_amount(before[resource])} are used"),
+                    (version.place, f"{format_amount(used[resource])} are used"),
                 )
 
     def _count(self, account: _Account, version: Version) -> None:
         ledger = account.ledger
         life = version.life
         claim = ledger.claims.get(life)
-        used = _used(version, account)
+        used = _compute_usage(version, account)
         if claim is not None and (used == claim.amounts or version.object is None):
             if used == claim.amounts:
                 claim.version = version
@@ -122,56 +124,58 @@ class Quotas(Rule):
         if version.write and since.write and since.write.is_new and version.write.began < since.write.ended:
             return  # it was admitted before the limit was set
         self.checked(ID)
-        for resource in ledger.exceeded(added, limits):
+        for resource in ledger.find_exceeded(added, limits):
             total = ledger.totals[resource]
-            proven = ledger.proven(self.history, resource, version.at)
-            self.findings.suspected(
+            proven = ledger.make_proven_sum(self.history, resource, version.at)
+            self.findings.report_suspicion(
                 ID,
                 f"{version.what} exceeds quota {since.life.name}: "
-                f"{written(total)} {resource} are used of {written(limits[resource])}",
-                (since.place, f"the limit is {written(limits[resource])} {resource}"),
-                *ledger.evidence(resource, lambda claim: f"{claim.version.what} counts"),
-                is_proven=lambda: proven() > limits[resource] and self.history.outlasted(account.latest, version.at),  # noqa: B023 - the loop ends here
+                f"{format_amount(total)} {resource} are used of {format_amount(limits[resource])}",
+                (since.place, f"the limit is {format_amount(limits[resource])} {resource}"),
+                *ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts"),
+                is_proven=lambda: proven() > limits[resource] and self.history.has_outlasted(account.latest, version.at),  # noqa: B023 - the loop ends here
                 lacks=f"recorded watch of {version.life.resource} and resourcequotas",
             )
             return
 
 
-def _namespace(life: Life) -> str:
+def _get_namespace(life: Life) -> str:
     return life.name.partition("/")[0]
 
 
-def _used(version: Version, account: _Account) -> Amounts:
+def _compute_usage(version: Version, account: _Account) -> Amounts:
     """Return the least that an object uses of a quota's limits."""
     resource = version.life.resource
     limits = account.limits
     object_ = version.object
     if account.scopes and not (isinstance(object_, Pod) and all(_is_in_scope(object_.spec, scope) for scope in account.scopes)):
         return {}
-    used = _demanded(object_) | {name: ONE for name in limits if _counted_by(name) == resource}
+    used = _compute_demand(object_) | {name: ONE for name in limits if _find_counted_resource(name) == resource}
     return {name: amount for name, amount in used.items() if amount and name in limits}
 
 
 @lru_cache(maxsize=1024)
-def _counted_by(limit: str) -> str:
+def _find_counted_resource(limit: str) -> str:
     """Return the resource whose objects a limit counts whatever their state, or ""."""
     if not limit.startswith("count/"):
         return limit if limit in COUNTED else ""
     plural, _, group = limit.removeprefix("count/").partition(".")
-    return resource_named(plural, group)
+    return qualify_resource(plural, group)
 
 
-def _demanded(object_: Object | None) -> Amounts:
+def _compute_demand(object_: Object | None) -> Amounts:
     # A pod that is being deleted ceases to count when its grace period is over.
     if isinstance(object_, Pod) and object_.status.phase not in TERMINAL and not object_.metadata.deletion_timestamp:
         by_kind = {
-            f"{kind}.{name}": amount for kind in ("requests", "limits") for name, amount in object_.spec.total(kind).items()
+            f"{kind}.{name}": amount
+            for kind in ("requests", "limits")
+            for name, amount in object_.spec.sum_resources(kind).items()
         }
-        return object_.spec.total("requests") | by_kind | {"pods": ONE}
+        return object_.spec.sum_resources("requests") | by_kind | {"pods": ONE}
     if isinstance(object_, Service):
         return {"services.loadbalancers": ONE if object_.spec.type == "LoadBalancer" else 0}
     if isinstance(object_, VolumeClaim):
-        storage = amounts(at(msgspec.json.decode(object_.spec.resources), "requests")).get("storage", 0)
+        storage = parse_amounts(at(msgspec.json.decode(object_.spec.resources), "requests")).get("storage", 0)
         class_prefix = f"{object_.spec.storage_class_name}.storageclass.storage.k8s.io"
         return {
             "requests.storage": storage,
@@ -188,7 +192,7 @@ def _is_in_scope(pod: PodSpec, scope: ScopeRequirement) -> bool:
     if name in ("Terminating", "NotTerminating"):
         return (pod.active_deadline_seconds is not None) == (name == "Terminating")
     if name in ("BestEffort", "NotBestEffort"):
-        resources = plus(pod.total("requests"), pod.total("limits"))
+        resources = add_amounts(pod.sum_resources("requests"), pod.sum_resources("limits"))
         return (not resources.get("cpu") and not resources.get("memory")) == (name == "BestEffort")
     is_among = priority_class in (scope.values or ())
     results = {"In": is_among, "NotIn": not is_among, "Exists": bool(priority_class), "DoesNotExist": not priority_class}

@@ -14,8 +14,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.effects import has_effect_of
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod, described
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod, describe_named_object
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
@@ -56,7 +56,7 @@ class Rejections(Rule):
         elif version.streams and self._first_write:
             self._unwritten.append(version)
             if len(self._unwritten) > REMEMBERED:
-                self._count(self._unwritten.popleft())
+                self._count_if_unexplained(self._unwritten.popleft())
 
     def responded(self, outcome: Outcome, window: Window) -> None:
         if outcome.request.verb == "get":
@@ -64,7 +64,7 @@ class Rejections(Rule):
         is_rejected = outcome.result not in facts.SUCCESSES and outcome.result != facts.UNKNOWN
         # A write whose outcome is unknown may be committed long after its response.
         last = None if outcome.result == facts.UNKNOWN else window.last
-        versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, last)
+        versions, are_all = self.history.find_versions_during(outcome.resource, outcome.name, window.first, last)
         made = [version for version in versions if version.at > window.first and _may_have_made(outcome, version)]
         if not is_rejected:
             if outcome.request.actor != facts.NO_ACTOR or outcome.result == facts.UNKNOWN:
@@ -80,7 +80,7 @@ class Rejections(Rule):
 
     def end(self) -> None:
         while self._unwritten:
-            self._count(self._unwritten.popleft())
+            self._count_if_unexplained(self._unwritten.popleft())
         suspects = [
             (version, outcome, window) for version, outcome, window in self._suspects.values() if not version.is_explained
         ]
@@ -104,13 +104,13 @@ class Rejections(Rule):
                 is_certain=partial(self.clocks.confirms, window),
             )
 
-    def _count(self, version: Version) -> None:
+    def _count_if_unexplained(self, version: Version) -> None:
         if not version.is_explained and version.at < self._last_write and version.at not in self._suspects:
             self._unexplained[version.life.resource] += 1
 
     def _check_conflict(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
         request = outcome.request
-        what = described(outcome.resource, outcome.name)
+        what = describe_named_object(outcome.resource, outcome.name)
         if outcome.result == facts.EXISTS:
             is_justified = any(version.change != facts.DELETED for version in versions)
             reason = f"a create of {what} is rejected because it exists, but it does not"
@@ -139,7 +139,7 @@ class DryRuns(Rule):
     def responded(self, outcome: Outcome, _window: Window) -> None:
         if outcome.result == facts.REJECTED and outcome.uid and outcome.request.verb == "create":
             self._waiting.append(outcome)
-            if len(self._waiting) > SUSPECTED:
+            if len(self._waiting) > MAX_SUSPECTED:
                 self._check(self._waiting.popleft())
 
     def end(self) -> None:
@@ -148,7 +148,7 @@ class DryRuns(Rule):
 
     def _check(self, outcome: Outcome) -> None:
         if life := self.history.lives.get(outcome.uid):
-            reason = f"{described(life.resource, life.name)} has the uid {life.uid}, which a dry run has returned"
+            reason = f"{describe_named_object(life.resource, life.name)} has the uid {life.uid}, which a dry run has returned"
             self.violated(NO_EFFECT, reason, (outcome.request.place, "the dry run"), (life.place, "the object exists"))
 
 

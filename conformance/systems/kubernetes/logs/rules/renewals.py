@@ -14,12 +14,12 @@ from dataclasses import dataclass
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, always
-from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure, writing
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure, phrase_write
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import UNGUARDED, Candidates
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
@@ -57,7 +57,7 @@ class Renewals(Candidates):
                 continue
             request = renewal.request
             updates = self._updates[renewal.name]
-            identity = self.processes.identity(request.actor)
+            identity = self.processes.make_identity(request.actor)
             if updates and updates[-1].identity == identity and request.ended - updates[-1].last.ended < LONGEST_PAUSE_S:
                 if updates[-1].last is updates[-1].first and request.expected > updates[-1].first.expected:
                     updates[-1].since = request.expected
@@ -67,7 +67,7 @@ class Renewals(Candidates):
         for lease, updates in self._updates.items():
             for period in updates:
                 lines = [Line(request.ended, request.place) for request in (period.first, period.last)]
-                self.tenures.append(Tenure(lease, self._name(period), *lines))
+                self.tenures.append(Tenure(lease, self._name_process(period), *lines))
 
     def changed(self, version: Version, _known: Version | None) -> None:
         if version.write is not None and version.life.resource not in UNGUARDED:
@@ -79,13 +79,15 @@ class Renewals(Candidates):
 
     def _check(self, write: Request, resource: str, name: str, subresource: str = "") -> None:
         roles = self.processes.roles(write.actor)
-        held = [self._held_by_another(role, write) for role in roles]
+        held = [self._find_foreign_updates(role, write) for role in roles]
         if not held or not all(held) or (updates := held[0]) is None:
             return
         lease = roles[0].lease
-        holder = self._name(updates)
+        holder = self._name_process(updates)
         actor = self.processes.actors[write.actor]
-        what = f"binds pod {name}" if subresource == "binding" else writing(write.verb, described(resource, name))
+        what = (
+            f"binds pod {name}" if subresource == "binding" else phrase_write(write.verb, describe_named_object(resource, name))
+        )
         self.note_unfenced(write, what, lease, holder, updates.first.place)
         is_ordered = _is_among(write, updates)
         if (key := (actor.process, updates.first.place)) in self._reported:
@@ -96,13 +98,13 @@ class Renewals(Candidates):
         self.violated(
             ONE_LEADER,
             f"{actor} {what} while {holder} renews Lease {lease}",
-            (updates.first.place, f"{holder} updates the Lease at {time_text(updates.first.ended)}"),
-            (updates.last.place, f"only {holder} updates it up to {time_text(updates.last.ended)}"),
-            (write.place, f"{actor} {what} at {time_text(write.ended)}"),
+            (updates.first.place, f"{holder} updates the Lease at {format_timestamp(updates.first.ended)}"),
+            (updates.last.place, f"only {holder} updates it up to {format_timestamp(updates.last.ended)}"),
+            (write.place, f"{actor} {what} at {format_timestamp(write.ended)}"),
             is_certain=always if is_ordered else partial(self.clocks.precedes, updates.first, write, is_trusting=True),
         )
 
-    def _held_by_another(self, role: Role, write: Request) -> _Updates | None:
+    def _find_foreign_updates(self, role: Role, write: Request) -> _Updates | None:
         """Return the updates of another process between which a write was certainly made, if there are such."""
         periods = self._updates.get(role.lease, [])
         index = bisect_right(periods, write.ended, key=lambda period: period.first.ended) - 1
@@ -122,7 +124,7 @@ class Renewals(Candidates):
         if may_have_reacquired:
             return None
         if not self.clocks.precedes(updates.first, write, is_trusting=True):
-            self.note_overlap(write, role.lease, self._name(updates))
+            self.note_overlap(write, role.lease, self._name_process(updates))
             return None
         if write.ended <= updates.last.ended:
             return updates
@@ -130,7 +132,7 @@ class Renewals(Candidates):
         self.findings.obstacles.setdefault(ONE_LEADER, why)
         return None
 
-    def _name(self, updates: _Updates) -> str:
+    def _name_process(self, updates: _Updates) -> str:
         return self.processes.actors[updates.first.actor].process
 
 

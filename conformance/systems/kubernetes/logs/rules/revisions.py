@@ -8,19 +8,19 @@ on one machine's clock, no response may have a revision that only a later write 
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, compare
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, described
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, describe_named_object
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.definitions import (
     DEFINITIONS,
     explains,
     find_definition,
-    values_to_explain,
+    list_values_to_explain,
 )
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared, property_of
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared, choose_violated_property
 
 CHANGES = {
     facts.ADDED: "its creation",
@@ -66,13 +66,13 @@ class Revisions(Rule):
 
     def _compare(self, first: Sighting, second: Sighting) -> None:
         for difference in compare(first.content, first.form, second.content, second.form):
-            if not (find_definition(first) and (values := values_to_explain(first, difference))):
+            if not (find_definition(first) and (values := list_values_to_explain(first, difference))):
                 self._report(first, second, *difference.texts)
                 return
-            if len(self._doubts) < SUSPECTED:
+            if len(self._doubts) < MAX_SUSPECTED:
                 self._doubts.setdefault(repr((first.resource, difference.path, values)), (first, second, difference))
             else:
-                self._cannot_tell(first, second, difference)
+                self._note_undecided(first, second, difference)
 
     def _decide(self, first: Sighting, second: Sighting, difference: Difference) -> None:
         """Decide about a difference in a custom object.
@@ -82,29 +82,31 @@ class Revisions(Rule):
         """
         history = self.history
         name = find_definition(first)
-        known = history.versions(DEFINITIONS, name, 0)
+        known = history.list_versions_since(DEFINITIONS, name, 0)
         whole = [version.fullest.content for version in known if version.is_whole]
         if any(
-            explains(definition, difference.path, value) for definition in whole for value in values_to_explain(first, difference)
+            explains(definition, difference.path, value)
+            for definition in whole
+            for value in list_values_to_explain(first, difference)
         ):
             return
-        versions, are_all = history.during(DEFINITIONS, name, first.at, history.revision)
+        versions, are_all = history.find_versions_during(DEFINITIONS, name, first.at, history.revision)
         if are_all and versions and history.revision > first.at and len(whole) == len(known) and name not in self._unlogged:
             self._report(first, second, *difference.texts)
         else:
-            self._cannot_tell(first, second, difference)
+            self._note_undecided(first, second, difference)
 
-    def _cannot_tell(self, first: Sighting, second: Sighting, difference: Difference) -> None:
+    def _note_undecided(self, first: Sighting, second: Sighting, difference: Difference) -> None:
         self.findings.obstacles.setdefault(
-            property_of(first, second),
-            f"{difference.field} of {described(first.resource, first.name)} differs at resourceVersion {first.at}, "
+            choose_violated_property(first, second),
+            f"{difference.field} of {describe_named_object(first.resource, first.name)} differs at resourceVersion {first.at}, "
             "as after a change of its CustomResourceDefinition: only a recorded watch of the definitions "
             "has all their versions",
         )
 
     def shared(self, version: Version, sighting: Sighting) -> None:
         first = version.first
-        other = described(sighting.resource, sighting.name)
+        other = describe_named_object(sighting.resource, sighting.name)
         # The keys of a lease in etcd expire together.
         may_have_expired = all(event.source == facts.ETCD and event.change == facts.DELETED for event in (first, sighting))
         if may_have_expired or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
@@ -120,8 +122,8 @@ class Revisions(Rule):
             self.violated(
                 "revisions_follow_time",
                 f"a response has resourceVersion {request.at} before the write that gets {later.at} is sent",
-                (request.place, f"this {request.verb} returns resourceVersion {request.at} at {time_text(request.ended)}"),
-                (later.place, f"this {later.verb} starts at {time_text(later.began)} and gets {later.at}"),
+                (request.place, f"this {request.verb} returns resourceVersion {request.at} at {format_timestamp(request.ended)}"),
+                (later.place, f"this {later.verb} starts at {format_timestamp(later.began)} and gets {later.at}"),
                 is_certain=lambda: clock.is_one,
             )
 
@@ -137,9 +139,9 @@ class Revisions(Rule):
             self.checked("revision_not_reused")
 
     def _report(self, first: Sighting, second: Sighting, field: str, one: str, other: str) -> None:
-        what = f"{described(second.resource, second.name)} at resourceVersion {second.at}"
+        what = f"{describe_named_object(second.resource, second.name)} at resourceVersion {second.at}"
         self.violated(
-            "bind_once" if field == "spec.nodeName" else property_of(first, second),
+            "bind_once" if field == "spec.nodeName" else choose_violated_property(first, second),
             f"{what}: {field} is {one} in {SOURCES[first.source]}, but {other} in {SOURCES[second.source]}",
             (first.place, f"{field} is {one}"),
             (second.place, f"{field} is {other}"),
@@ -163,15 +165,15 @@ class Revisions(Rule):
         """Whether the writes of one revision are so far apart that the store must have gone back between them."""
         if version.write is None or sighting.request is None or sighting.source != facts.WRITE:
             return False
-        writes = (version.write, version.what), (sighting.request, described(sighting.resource, sighting.name))
+        writes = (version.write, version.what), (sighting.request, describe_named_object(sighting.resource, sighting.name))
         (earlier, first), (later, second) = sorted(writes, key=lambda write: write[0].began)
         if later.began - earlier.ended <= CLOCKS_DIFFER_S:
             return False
-        self.history.go_back(later.began)
+        self.history.note_restore(later.began)
         self.violated(
             "revision_not_reused",
             f"resourceVersion {version.at} is given out a second time, after a restore",
-            (earlier.place, f"{first} gets it at {time_text(earlier.ended)}"),
-            (later.place, f"{second} gets it at {time_text(later.began)}"),
+            (earlier.place, f"{first} gets it at {format_timestamp(earlier.ended)}"),
+            (later.place, f"{second} gets it at {format_timestamp(later.began)}"),
         )
         return True

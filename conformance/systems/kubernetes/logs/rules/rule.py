@@ -27,7 +27,7 @@ class Agenda:
         self._waiting: list[tuple[float, int, Callable[[], None]]] = []
         self._numbers = count()
 
-    def after(self, request: Request, check: Callable[[], None]) -> None:
+    def run_after(self, request: Request, check: Callable[[], None]) -> None:
         """Schedule a check for when the replay has passed the end of a request."""
         heappush(self._waiting, (request.ended, next(self._numbers), check))
         self.next = self._waiting[0][0]
@@ -77,7 +77,7 @@ class Rule:
         self.history, self.findings, self.processes, self.agenda, self.tenures, self.unfenced = shared
         self.clocks = self.history.clocks
         self.checked = self.findings.checked.add
-        self.violated = self.findings.violated
+        self.violated = self.findings.report_violation
 
     @property
     def applies(self) -> bool:
@@ -85,7 +85,7 @@ class Rule:
         return True
 
 
-def property_of(*sightings: Sighting) -> str:
+def choose_violated_property(*sightings: Sighting) -> str:
     """Return the property that is violated if sightings of one version disagree. A list or a watch is blamed before the store."""
     sources = {sighting.source for sighting in sightings}
     if LIST in sources:

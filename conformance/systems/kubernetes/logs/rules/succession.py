@@ -11,11 +11,11 @@ from __future__ import annotations
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Metadata
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version, is_first_step_of_deletion
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, property_of
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, choose_violated_property
 
 
 class Succession(Rule):
@@ -37,7 +37,7 @@ class Succession(Rule):
             if (read := before.read) is not None:
                 self.checked("list_consistent" if read.verb == "list" else "acknowledged_write_is_kept")
                 if not self.clocks.has_write_since(read):
-                    self.agenda.after(read, partial(self._check_read, read, before, version))
+                    self.agenda.run_after(read, partial(self._check_read, read, before, version))
             if before.life is not life or version.change == facts.ADDED or before.change == facts.DELETED:
                 self._check_creation(version, before)
         if life.removal is not None:
@@ -92,25 +92,25 @@ class Succession(Rule):
         self.violated(
             "list_consistent",
             f"{what} resourceVersion {before.until} has {version.what} at {before.at}, "
-            f"although it {_was(version)} at {version.at}",
-            (version.typed.place, f"{version.what} {_was(version)} at resourceVersion {version.at}"),
+            f"although it {_phrase(version)} at {version.at}",
+            (version.typed.place, f"{version.what} {_phrase(version)} at resourceVersion {version.at}"),
             (listed.place, f"it is returned with resourceVersion {before.at}"),
             is_certain=self.history.has_lost_nothing,
         )
 
     def _check_read(self, read: Request, old: Version, new: Version) -> None:
         """Check that a consistent read which has returned the `old` version did not start after the `new` one was committed."""
-        window = self.history.window(read)._replace(before=None)
+        window = self.history.find_window(read)._replace(before=None)
         if window.after is None or window.after.at < new.at:
             return
         if read.verb != "list":
-            self.history.lose(read.began)
+            self.history.note_lost_write(read.began)
         self.violated(
             "list_consistent" if read.verb == "list" else "acknowledged_write_is_kept",
             f"{new.what} has lost the write with resourceVersion {new.at}: a later {read.verb} returns {old.at}",
-            (new.typed.place, f"{new.what} {_was(new)} at resourceVersion {new.at}"),
-            (window.after.place, f"the store has reached {window.after.at} by {time_text(window.after.ended)}"),
-            (read.place, f"the {read.verb} that started at {time_text(read.began)} returns {old.at}"),
+            (new.typed.place, f"{new.what} {_phrase(new)} at resourceVersion {new.at}"),
+            (window.after.place, f"the store has reached {window.after.at} by {format_timestamp(window.after.ended)}"),
+            (read.place, f"the {read.verb} that started at {format_timestamp(read.began)} returns {old.at}"),
             is_certain=lambda: self.clocks.confirms(window) and (read.verb != "list" or self.history.has_lost_nothing()),
         )
 
@@ -120,18 +120,18 @@ class Succession(Rule):
             self.checked("no_change_after_delete")
         lines = (
             (before.place, f"{before.what} has uid {before.life.uid or 'unknown'} at {before.at}"),
-            (version.typed.place, f"it {_was(version)} at {version.at}"),
+            (version.typed.place, f"it {_phrase(version)} at {version.at}"),
         )
         is_created = version.change == facts.ADDED
         is_same = before.life is version.life
         if is_created and before.exists and (is_same or version.is_direct):
-            property_ = "acknowledged_write_is_kept" if version.write else property_of(version.typed)
+            property_ = "acknowledged_write_is_kept" if version.write else choose_violated_property(version.typed)
             reason = f"{version.what} is created at resourceVersion {version.at}, although it exists"
         elif is_same or not version.is_direct or (version.change & facts.ADDED and not before.exists):
             return
         elif before.change == facts.DELETED:
             property_ = "no_change_after_delete"
-            reason = f"{version.what} {_was(version)} after its deletion, and was not created again"
+            reason = f"{version.what} {_phrase(version)} after its deletion, and was not created again"
         else:
             property_ = "metadata_never_goes_back"
             reason = f"{version.what} changes its uid from {before.life.uid} to {version.life.uid}"
@@ -156,5 +156,5 @@ class Succession(Rule):
         )
 
 
-def _was(version: Version) -> str:
+def _phrase(version: Version) -> str:
     return {facts.ADDED: "was created", facts.DELETED: "was deleted"}.get(version.change, "was changed")

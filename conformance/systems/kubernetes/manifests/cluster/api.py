@@ -18,7 +18,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.manifests.state import LONG_AGO, NOW, BudgetStatus
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.quantities import parse
@@ -75,7 +75,7 @@ class Api:
         self.quotas: dict[str, list[Json]] = {}
         for kind in STORED:
             for value in [given for given in objects if given["kind"] == kind]:
-                stored = self._created(value, is_dry_run=False)
+                stored = self._create(value, is_dry_run=False)
                 if kind == "ResourceQuota":
                     self.quotas.setdefault(stored["metadata"]["namespace"], []).append(stored)
 
@@ -86,40 +86,40 @@ class Api:
             self._limits.check()
         return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request, webhooks)
 
-    def namespaces(self) -> list[Json]:
+    def list_namespaces(self) -> list[Json]:
         """Return all namespaces that have been created so far."""
         return [*self.handle(get(NAMESPACES.everywhere)).body["items"]]
 
-    def defaulted(self, value: Json) -> Json:
+    def apply_defaults(self, value: Json) -> Json:
         """Return an object as the server would store it. Raises InvalidInput."""
-        return self._created(value, is_dry_run=True)
+        return self._create(value, is_dry_run=True)
 
     def require_update(self, old: Json, new: Json) -> None:
         """Raise InvalidInput unless the server lets one version of an object replace another."""
         path = RESOURCES[old["kind"]].path(*key_of(old))
-        self._created(old, is_dry_run=False)
-        response = self.handle(replace(path, as_written(new)), is_dry_run=True)
+        self._create(old, is_dry_run=False)
+        response = self.handle(replace(path, strip_server_fields(new)), is_dry_run=True)
         self.handle(Request("DELETE", path, query={"propagationPolicy": "Background"}))
         if response.code >= 400:
-            raise InvalidInput(str(ref_of(new)), None, f"cannot replace the deployed version: {_explain(response)}")
+            raise InvalidInput(str(make_ref(new)), None, f"cannot replace the deployed version: {_explain(response)}")
 
-    def admitted(self, namespace: str, pod: Json) -> Json | str:
+    def admit(self, namespace: str, pod: Json) -> Json | str:
         """Return a pod after admission, or the reason why it is rejected. Quotas are not checked here."""
         text = json.dumps([namespace, pod])
         if text not in self._admitted:
             self._prepare(namespace, pod["spec"].get("serviceAccountName") or "default")
-            response = self.handle(create(PODS.path(namespace), _named(pod)), is_dry_run=True)
-            self._admitted[text] = _stable(response.body) if response.code == CREATED else _explain(response)
+            response = self.handle(create(PODS.path(namespace), _fix_name(pod)), is_dry_run=True)
+            self._admitted[text] = _normalize(response.body) if response.code == CREATED else _explain(response)
         return self._admitted[text]
 
-    def quota_rejection(self, resource: Resource, namespace: str, value: Json, present: Iterable[Json]) -> str:
+    def find_quota_rejection(self, resource: Resource, namespace: str, value: Json, present: Iterable[Json]) -> str:
         """Return why quotas reject an object in addition to those that are `present`, or "" if they admit it."""
         if namespace not in self.quotas:
             return ""
-        statuses = self._quota_statuses(namespace, present)
+        statuses = self._compute_quota_statuses(namespace, present)
         for path, status in statuses.items():
             self.handle(merge(path, {"status": status}))
-        response = self.handle(create(resource.path(namespace), _named(value)), is_dry_run=True)
+        response = self.handle(create(resource.path(namespace), _fix_name(value)), is_dry_run=True)
         # A quota without a status is not enforced, so this switches them off again for other requests.
         for path in statuses:
             self.handle(merge(path, {"status": {"hard": None, "used": None}}))
@@ -127,18 +127,18 @@ class Api:
 
     def exceeds_quota(self, namespace: str, copies: Iterable[tuple[Json, int]]) -> bool:
         """Return whether so many copies of each object use more than a quota of their namespace allows."""
-        empty = self._quota_statuses(namespace, ())
+        empty = self._compute_quota_statuses(namespace, ())
         before = _read_amounts(empty, "used")
         used = dict(before)
         for value, count in copies:
-            for key, amount in _read_amounts(self._quota_statuses(namespace, [value]), "used").items():
+            for key, amount in _read_amounts(self._compute_quota_statuses(namespace, [value]), "used").items():
                 used[key] += count * (amount - before[key])
         hard = _read_amounts(empty, "hard")
         return any(amount > hard[key] for key, amount in used.items())
 
-    def _quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
+    def _compute_quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
         """Return the statuses that the quota controller would write if these objects existed, by their request paths."""
-        view = view_of([*self.quotas[namespace], *present])
+        view = build_view([*self.quotas[namespace], *present])
         statuses = {}
         for quota in self.quotas[namespace]:
             for request in resource_quota(DEFAULT).reconcile(view, None, key_of(quota), NOW):
@@ -147,17 +147,17 @@ class Api:
                 break
         return statuses
 
-    def _created(self, value: Json, *, is_dry_run: bool) -> Json:
+    def _create(self, value: Json, *, is_dry_run: bool) -> Json:
         namespace = value["metadata"].get("namespace", "")
-        resource = resource_of(value)
+        resource = find_resource(value)
         if namespace:
             self._prepare(namespace, "default")
-        response = self.handle(create(resource.path(namespace), as_written(value)), is_dry_run=is_dry_run)
+        response = self.handle(create(resource.path(namespace), strip_server_fields(value)), is_dry_run=is_dry_run)
         if response.code == CONFLICT:
             response = self.handle(get(resource.path(*key_of(value))))
         if response.code >= 400:
-            raise InvalidInput(str(ref_of(value)), None, f"is rejected by the API server: {_explain(response)}")
-        return _stable(response.body)
+            raise InvalidInput(str(make_ref(value)), None, f"is rejected by the API server: {_explain(response)}")
+        return _normalize(response.body)
 
     def _prepare(self, namespace: str, account: str) -> None:
         if (namespace, account) not in self._prepared:
@@ -166,7 +166,7 @@ class Api:
             self.handle(create(SERVICE_ACCOUNTS.path(namespace), {"metadata": {"name": account}}))
 
 
-def eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[str, tuple[BudgetStatus, ...]]:
+def try_eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[str, tuple[BudgetStatus, ...]]:
     """Return why the eviction of a pod is rejected, or "", and the statuses of its budgets afterwards."""
     api = Api(())
     namespace = pod["metadata"]["namespace"]
@@ -174,40 +174,40 @@ def eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[s
     # An eviction reads only labels and status. A server of its own has no admission that could reject the stand-in.
     body = {"metadata": {"name": SUBJECT, "labels": pod["metadata"].get("labels") or {}}}
     body["spec"] = {"containers": [{"name": "main", "image": "any"}]}
-    api.admitted(namespace, body)
+    api.admit(namespace, body)
     api.handle(create(PODS.path(namespace), body))
     api.handle(merge(f"{PODS.path(namespace, SUBJECT)}/status", {"status": pod["status"]}))
     for path, (budget, status) in zip(paths, budgets, strict=True):
-        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), as_written(budget)))
-        api.handle(merge(f"{path}/status", {"status": budget_status_json(status)}))
+        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), strip_server_fields(budget)))
+        api.handle(merge(f"{path}/status", {"status": encode_budget_status(status)}))
     request = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": SUBJECT}}
     response = api.handle(create(f"{PODS.path(namespace, SUBJECT)}/eviction", request))
     causes = (response.body.get("details") or {}).get("causes") or [response.body]
-    after = tuple([budget_status(api.handle(get(path)).body["status"]) for path in paths])
+    after = tuple([parse_budget_status(api.handle(get(path)).body["status"]) for path in paths])
     return "" if response.code == CREATED else causes[0]["message"], after
 
 
 STATUS_FIELDS = ("disruptionsAllowed", "currentHealthy", "desiredHealthy", "observedGeneration")
 
 
-def budget_status(status: Json) -> BudgetStatus:
+def parse_budget_status(status: Json) -> BudgetStatus:
     """Return the fields of a budget's status that the search keeps."""
     return BudgetStatus(*[status.get(name, 0) for name in STATUS_FIELDS])
 
 
-def budget_status_json(status: BudgetStatus) -> Json:
+def encode_budget_status(status: BudgetStatus) -> Json:
     """Return the status of a budget in the form of the API."""
     return dict(zip(STATUS_FIELDS, status, strict=True))
 
 
-def resource_of(value: Json) -> Resource:
+def find_resource(value: Json) -> Resource:
     """Return the collection of a built-in object, in the API version in which it is written."""
     version = value.get("apiVersion")
     resource = RESOURCES[value["kind"]]
     return resource._replace(group_version=f"/apis/{version}") if version and "/" in version else resource
 
 
-def view_of(objects: Iterable[Json], release: Release = MIXED) -> View:
+def build_view(objects: Iterable[Json], release: Release = MIXED) -> View:
     """Return an informer cache with these built-in objects, for a controller to read."""
     view = View(release)
     for value in objects:
@@ -224,7 +224,7 @@ def resume(step: Generator[Any, Any, Any], response: Response | None) -> Request
     return request
 
 
-def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
+def run_until_write(step: Generator[Any, Any, Any], api: Api) -> Json:
     """Run a step of a controller up to its write, and return that request's body. The server serves the reads before it."""
     request = next(step)
     while request.method == "GET":
@@ -233,7 +233,7 @@ def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
     return body
 
 
-def as_written(value: Json) -> Json:
+def strip_server_fields(value: Json) -> Json:
     """Remove the status and the metadata that a server has added, so that another server accepts the object."""
     metadata = {
         name: content for name, content in value["metadata"].items() if name in ("name", "namespace", "labels", "annotations")
@@ -241,13 +241,13 @@ def as_written(value: Json) -> Json:
     return {name: content for name, content in value.items() if name != "status"} | {"metadata": metadata}
 
 
-def _named(value: Json) -> Json:
+def _fix_name(value: Json) -> Json:
     """Give an object with a generateName a fixed name, so that messages about it are always the same."""
     metadata = value["metadata"]
     return value if "name" in metadata else value | {"metadata": metadata | {"name": f"{metadata['generateName'][:58]}xxxxx"}}
 
 
-def _stable(value: Json) -> Json:
+def _normalize(value: Json) -> Json:
     """Replace the metadata that depends on earlier requests by fixed values."""
     metadata = {name: content for name, content in value["metadata"].items() if name != "managedFields"}
     uid = "/".join([value["kind"], metadata.get("namespace", ""), metadata["name"]])

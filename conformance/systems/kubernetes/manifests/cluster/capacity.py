@@ -26,12 +26,12 @@ Request = tuple[tuple[str, int], ...]
 
 
 @remembered
-def request_of(pod: PodInfo) -> Request:
+def compute_request(pod: PodInfo) -> Request:
     """Return what a pod requests of each resource."""
     return tuple(sorted([(name, amount) for name, amount in (requests(pod) | {"pods": 1}).items() if amount]))
 
 
-def largest(all_requests: Iterable[Request]) -> Request:
+def take_largest(all_requests: Iterable[Request]) -> Request:
     """Return the maximum of several requests for each resource."""
     # The pairs are sorted, so the dictionary keeps the largest amount for each name.
     return tuple(dict(sorted([pair for request in all_requests for pair in request])).items())
@@ -44,31 +44,33 @@ class Demand:
         nodes = [*map(ObjectInfo, inventory.nodes)]
         self.offered = {node.name: allocatable(node) for node in nodes}
         self.zones = {node.name: node.labels.get(ZONE, "") for node in nodes}
-        self.scale = dict(largest([tuple(amounts.items()) for amounts in self.offered.values()]))
-        self.requests = {workload: largest(map(request_of, pods)) for workload, pods in inventory.samples.items()}
+        self.scale = dict(take_largest([tuple(amounts.items()) for amounts in self.offered.values()]))
+        self.requests = {workload: take_largest(map(compute_request, pods)) for workload, pods in inventory.samples.items()}
         self.priorities = {workload: {pod.priority for pod in pods} for workload, pods in inventory.samples.items()}
         self.placed = {
-            workload: [(pod.node_name, request_of(pod)) for pod in map(PodInfo, workload.pods) if pod.node_name in self.offered]
+            workload: [
+                (pod.node_name, compute_request(pod)) for pod in map(PodInfo, workload.pods) if pod.node_name in self.offered
+            ]
             for workload in inventory.workloads
         }
-        self.weights: Memo[tuple[Request, tuple[str, ...]], float] = Memo(self._weight)
+        self.weights: Memo[tuple[Request, tuple[str, ...]], float] = Memo(self._compute_weight)
         """The weight of a request, given the names of the resources that count."""
-        self.motion: Memo[tuple[Stage, ...], dict[Workload, tuple[bool, int]]] = Memo(self._motion)
+        self.motion: Memo[tuple[Stage, ...], dict[Workload, tuple[bool, int]]] = Memo(self._classify_workloads)
         """For an event and each workload: whether its existing pods are load, and how many rivals it may have."""
 
-    def _weight(self, key: tuple[Request, tuple[str, ...]]) -> float:
+    def _compute_weight(self, key: tuple[Request, tuple[str, ...]]) -> float:
         request, names = key
         return max(amount / (self.scale.get(name) or 1) for name, amount in request if name in names)
 
-    def _motion(self, stages: tuple[Stage, ...]) -> dict[Workload, tuple[bool, int]]:
+    def _classify_workloads(self, stages: tuple[Stage, ...]) -> dict[Workload, tuple[bool, int]]:
         events = {event for stage in stages for event in stage.events}
         motion = {}
         for workload, placed in self.placed.items():
             is_daemon = workload.ref.kind == "DaemonSet"
             is_moved = "upgrade" in events and workload.ref.kind not in ("DaemonSet", "Pod")
-            is_load = bool(placed) and not (is_moved or workload.changes_in(stages) or ("scale" in events and workload.limits))
-            missing = 0 if is_daemon else max(0, workload.peak(stages) - len(placed))
-            motion[workload] = is_load, missing if is_load else workload.peak(stages)
+            is_load = bool(placed) and not (is_moved or workload.count_changes(stages) or ("scale" in events and workload.limits))
+            missing = 0 if is_daemon else max(0, workload.count_peak_pods(stages) - len(placed))
+            motion[workload] = is_load, missing if is_load else workload.count_peak_pods(stages)
         return motion
 
 
@@ -80,7 +82,7 @@ class Capacity:
         self._faults = [event for stage in stages for event in stage.events if event in FAULTS]
         self.free = {node: dict(amounts) for node, amounts in demand.offered.items()}
         """The resources of each node that remain after the load."""
-        self.own_request = largest([demand.requests[member] for member in own])
+        self.own_request = take_largest([demand.requests[member] for member in own])
         distinct_requests = {demand.requests[member] for member in own}
         self.has_equal_requests = len(distinct_requests) == 1 and all(len(member.versions) == 1 for member in own)
         self._rivals: Counter[Request] = Counter()
@@ -93,20 +95,20 @@ class Capacity:
         self._lowest_priority = min([priority for other in others for priority in demand.priorities[other]], default=None)
         for workload in others:
             self._add(workload, *demand.motion[stages][workload])
-        self.is_ample = self._fits_everywhere([(demand.requests[member], member.peak(stages)) for member in own])
+        self.is_ample = self._fits_everywhere([(demand.requests[member], member.count_peak_pods(stages)) for member in own])
         """Whether each node can take all pods of the group together with all rivals. Then capacity decides nothing."""
         # The unary plus drops the entries of a Counter that are zero.
         self.has_rivals = not self.is_ample and bool(+self._rivals or +self._reserved or (self._displaced and self._faults))
-        self.rival_weight: Memo[Request, float] = Memo(self._rival_weight)
+        self.rival_weight: Memo[Request, float] = Memo(self._weigh_rivals)
         """The weight of all rivals against a request."""
-        self.cost: Memo[tuple[str, Request], float] = Memo(self._cost)
+        self.cost: Memo[tuple[str, Request], float] = Memo(self._compute_cost)
         """The cost of a node that has no pods of the group, for a request."""
 
-    def slots(self, node: str) -> int:
+    def count_slots(self, node: str) -> int:
         """Return how many pods of the group fit on a node if all have the largest request."""
         return max(0, min(self.free[node].get(name, 0) // amount for name, amount in self.own_request))
 
-    def weight(self, pods: Iterable[Request], request: Request) -> float:
+    def weigh(self, pods: Iterable[Request], request: Request) -> float:
         """Return the total weight of some pods, counting only the resources that `request` needs."""
         names = tuple([name for name, _ in request])
         return sum(self._demand.weights[pod, names] for pod in pods)
@@ -140,7 +142,7 @@ class Capacity:
                 needed[name] += amount * count
         return all(free.get(name, 0) >= needed[name] for free in self.free.values() for name, _ in self.own_request)
 
-    def _rival_weight(self, request: Request) -> float:
+    def _weigh_rivals(self, request: Request) -> float:
         """Return the weight of all rivals. Each fault adds the load of the heaviest node or zone, which it may displace."""
         by_node: dict[str, list[Request]] = {}
         by_zone: dict[str, list[Request]] = {}
@@ -148,13 +150,13 @@ class Capacity:
             for node, taken in self._displaced:
                 by_node.setdefault(node, []).append(taken)
                 by_zone.setdefault(self._demand.zones[node], []).append(taken)
-        displaced = [self._heaviest(by_zone if fault == "zone_loss" else by_node, request) for fault in self._faults]
-        return sum(displaced) + sum(count * self.weight([rival], request) for rival, count in self._rivals.items())
+        displaced = [self._weigh_heaviest(by_zone if fault == "zone_loss" else by_node, request) for fault in self._faults]
+        return sum(displaced) + sum(count * self.weigh([rival], request) for rival, count in self._rivals.items())
 
-    def _heaviest(self, domains: Mapping[str, Sequence[Request]], request: Request) -> float:
-        return max([self.weight(pods, request) for pods in domains.values()], default=0)
+    def _weigh_heaviest(self, domains: Mapping[str, Sequence[Request]], request: Request) -> float:
+        return max([self.weigh(pods, request) for pods in domains.values()], default=0)
 
-    def _cost(self, key: tuple[str, Request]) -> float:
+    def _compute_cost(self, key: tuple[str, Request]) -> float:
         node, request = key
         free = self.free[node]
         scale = self._demand.scale

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import NO_NEEDS, Needs, find_needs
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Operation, Webhook
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, get_pod_template
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 
@@ -30,10 +30,10 @@ class Dependencies:
         self._needs: dict[Workload, set[Needs]] = {}
         for workload in inventory.workloads:
             self._intercepted[workload] = self._find_intercepted(workload)
-            needs = {find_needs(workload.versions[-1], template_of(version)) for version in workload.versions}
+            needs = {find_needs(workload.versions[-1], get_pod_template(version)) for version in workload.versions}
             self._needs[workload] = needs - {NO_NEEDS}
 
-    def webhooks_of(self, workloads: Iterable[Workload]) -> dict[Webhook, set[Operation]]:
+    def collect_webhooks(self, workloads: Iterable[Workload]) -> dict[Webhook, set[Operation]]:
         """Return the webhooks that intercept requests for some workloads, with these requests."""
         webhooks: dict[Webhook, set[Operation]] = {}
         for workload in workloads:
@@ -41,7 +41,7 @@ class Dependencies:
                 webhooks.setdefault(webhook, set()).update(operations)
         return webhooks
 
-    def needs_of(self, workloads: Iterable[Workload]) -> set[Needs]:
+    def collect_needs(self, workloads: Iterable[Workload]) -> set[Needs]:
         """Return the needs that some workloads declare, in any version."""
         return {needs for workload in workloads for needs in self._needs[workload]}
 
@@ -55,15 +55,15 @@ class Dependencies:
         completed = []
         for group in groups:
             members = {*group}
-            while missing := self._providers(members) - members:
+            while missing := self._find_providers(members) - members:
                 members.update(*[group_of.get(provider, (provider,)) for provider in missing])
             is_alone = len(members) == len(group)
             completed.append(group if is_alone else tuple([member for member in self._inventory.workloads if member in members]))
         return [*dict.fromkeys(completed)]
 
-    def _providers(self, workloads: set[Workload]) -> set[Workload]:
-        services = [webhook.service for webhook in self.webhooks_of(workloads)]
-        services += [service for needs in self.needs_of(workloads) for service in needs.services]
+    def _find_providers(self, workloads: set[Workload]) -> set[Workload]:
+        services = [webhook.service for webhook in self.collect_webhooks(workloads)]
+        services += [service for needs in self.collect_needs(workloads) for service in needs.services]
         return {workload for service in services if service in self.backends for workload in self.backends[service]}
 
     def _find_intercepted(self, workload: Workload) -> dict[Webhook, set[Operation]]:

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Operation, Webhook
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.controllers.daemon_pods import GENERATION_LABEL
@@ -68,18 +68,18 @@ class Relations:
         self._by_namespace: dict[str, list[Workload]] = {}
         for workload in inventory.workloads:
             self._by_namespace.setdefault(workload.ref.namespace, []).append(workload)
-        self._services = [(service, self._of_service(service)) for service in inventory.services]
-        self._budgets = [(budget, self._of_budget(budget)) for budget in inventory.budgets]
+        self._services = [(service, self._select_for_service(service)) for service in inventory.services]
+        self._budgets = [(budget, self._select_for_budget(budget)) for budget in inventory.budgets]
         self._links = [
-            *self._by_services(),
+            *self._link_by_services(),
             *[covered for _, covered in self._budgets],
-            *self._by_selectors(),
-            *self._by_sharing(),
+            *self._link_by_selectors(),
+            *self._link_by_sharing(),
         ]
-        self.dependencies = Dependencies(inventory, self.backends())
-        self.limited = cache(self._limited)
+        self.dependencies = Dependencies(inventory, self.find_backends())
+        self.limited = cache(self._find_limited_namespaces)
 
-    def groups(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
+    def partition(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
         """Return the smallest sets of workloads that depend on no others, in the order of the input."""
         joined = {workload: [workload] for workload in self._inventory.workloads}
         for link in (*self._links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
@@ -97,7 +97,7 @@ class Relations:
         groups = [tuple(members) for members in ordered.values() if not all(member.is_load for member in members)]
         return self.dependencies.complete(groups)
 
-    def group(self, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> Group:
+    def build_group(self, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> Group:
         """Return the `Group` of some workloads, with the Services, budgets and webhooks that concern them."""
         own = {workload for workload in workloads if not workload.is_load}
         services = tuple([service for service, selected in self._services if not own.isdisjoint(selected)])
@@ -105,55 +105,57 @@ class Relations:
         limited = self.limited(stages) & {workload.ref.namespace for workload in own}
         members = set(workloads)
         shared = [
-            ref_of(service) for service, selected in self._services if own & {*selected} and not members.issuperset(selected)
+            make_ref(service) for service, selected in self._services if own & {*selected} and not members.issuperset(selected)
         ]
-        webhooks = self.dependencies.webhooks_of(workloads)
-        has_needs = bool(self.dependencies.needs_of(workloads))
+        webhooks = self.dependencies.collect_webhooks(workloads)
+        has_needs = bool(self.dependencies.collect_needs(workloads))
         dependents = frozenset(filter(self.dependencies.is_dependent, workloads))
         return Group(tuple(workloads), services, budgets, limited, frozenset(shared), webhooks, has_needs, dependents)
 
-    def backends(self) -> dict[Ref, list[Workload]]:
+    def find_backends(self) -> dict[Ref, list[Workload]]:
         """Return the workloads whose pods each Service may select."""
-        return {ref_of(service): selected for service, selected in self._services}
+        return {make_ref(service): selected for service, selected in self._services}
 
-    def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
+    def _find_limited_namespaces(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """Return the namespaces in which the pods of all workloads, including terminating ones, may exceed a quota."""
         api = self._inventory.api
         namespaces = self._inventory.api.quotas.keys() & self._by_namespace.keys()
-        return frozenset([namespace for namespace in namespaces if api.exceeds_quota(namespace, self._most(namespace, stages))])
+        return frozenset(
+            [namespace for namespace in namespaces if api.exceeds_quota(namespace, self._estimate_peak_pods(namespace, stages))]
+        )
 
-    def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[tuple[Json, int]]:
+    def _estimate_peak_pods(self, namespace: str, stages: Sequence[Stage]) -> Iterator[tuple[Json, int]]:
         """Yield each sample pod of a namespace, with an upper bound on how many such pods can exist at a time."""
         # A pod on a node that is drained or lost uses quota while its replacement is created.
         replaced = sum(len(stage.events) for stage in stages)
         for workload in self._by_namespace[namespace]:
-            count = workload.peak(stages)
+            count = workload.count_peak_pods(stages)
             if workload.ref.kind != "Pod":
-                count += replaced * workload.replicas(stages)
+                count += replaced * workload.count_replicas(stages)
             if workload.ref.kind == "DaemonSet":
                 count *= len(self._inventory.nodes)
             for sample in self._inventory.samples[workload]:
                 yield {**sample.object}, count
 
-    def _of_service(self, service: Json) -> list[Workload]:
-        selectors = [service["spec"]["selector"], self._inventory.old_selectors.get(ref_of(service))]
+    def _select_for_service(self, service: Json) -> list[Workload]:
+        selectors = [service["spec"]["selector"], self._inventory.old_selectors.get(make_ref(service))]
         namespaces = [service["metadata"]["namespace"]]
         selected = []
         for labels in selectors:
             if labels:
-                selected += self._selected(selector_of({"matchLabels": labels}), namespaces)
+                selected += self._select(selector_of({"matchLabels": labels}), namespaces)
         return selected
 
-    def _of_budget(self, budget: Json) -> list[Workload]:
-        selectors = [budget["spec"].get("selector"), self._inventory.former_selectors.get(ref_of(budget))]
+    def _select_for_budget(self, budget: Json) -> list[Workload]:
+        selectors = [budget["spec"].get("selector"), self._inventory.former_selectors.get(make_ref(budget))]
         namespaces = [budget["metadata"]["namespace"]]
         selected = []
         for selector in selectors:
             if selector is not None:
-                selected += self._selected(selector_of(selector), namespaces)
+                selected += self._select(selector_of(selector), namespaces)
         return selected
 
-    def _selected(self, selector: Selector, namespaces: Iterable[str]) -> list[Workload]:
+    def _select(self, selector: Selector, namespaces: Iterable[str]) -> list[Workload]:
         """Return the workloads whose pods a selector may match. Of the generated labels, only a pod's name narrows this."""
         loose = Selector(tuple([term for term in selector.requirements if term.key not in GENERATED]))
         pod_names = [
@@ -167,20 +169,20 @@ class Relations:
             and (not pod_names or any(workload.ref.name in (name, name.rpartition("-")[0]) for name in pod_names))
         ]
 
-    def _by_services(self) -> Iterator[list[Workload]]:
+    def _link_by_services(self) -> Iterator[list[Workload]]:
         """Yield the links of default spreading: for a pod without a ReplicaSet or StatefulSet, it counts all Service peers."""
         for _, selected in self._services:
             if any(workload.ref.kind in ("Job", "CronJob", "Pod") for workload in selected):
                 yield selected
 
-    def _by_selectors(self) -> Iterator[list[Workload]]:
+    def _link_by_selectors(self) -> Iterator[list[Workload]]:
         """Yield the links of affinity and spreading, which count other pods in the scheduler's filters or scores."""
         for workload, pods in self._inventory.samples.items():
             for pod in pods:
-                for selector, namespaces in self._selectors(workload, pod):
-                    yield [workload, *self._selected(selector, namespaces)]
+                for selector, namespaces in self._list_selectors(workload, pod):
+                    yield [workload, *self._select(selector, namespaces)]
 
-    def _selectors(self, workload: Workload, pod: PodInfo) -> Iterator[tuple[Selector, Iterable[str]]]:
+    def _list_selectors(self, workload: Workload, pod: PodInfo) -> Iterator[tuple[Selector, Iterable[str]]]:
         affinity = affinity_of(pod)
         for term in (*affinity.required, *affinity.required_anti, *[term for term, _ in affinity.preferred]):
             yield term.selector, sorted(term.namespaces) if term.chosen_namespaces is None else self._by_namespace
@@ -190,25 +192,25 @@ class Relations:
         if workload.ref.kind in ("StatefulSet", "ReplicaSet") and not pod.spec.get("topologySpreadConstraints"):
             yield selector_of(workload.versions[0]["spec"]["selector"]), [pod.namespace]  # the scheduler's default spreading
 
-    def _by_sharing(self) -> Iterable[list[Workload]]:
+    def _link_by_sharing(self) -> Iterable[list[Workload]]:
         """Return the links between workloads that may use the same host port, disk, claim or volume."""
         users: dict[Hashable, list[Workload]] = {}
         for workload, pods in self._inventory.samples.items():
-            for resource in self._used(workload, pods):
+            for resource in self._list_used_resources(workload, pods):
                 users.setdefault(resource, []).append(workload)
         return users.values()
 
-    def _used(self, workload: Workload, pods: Iterable[PodInfo]) -> Iterator[Hashable]:
+    def _list_used_resources(self, workload: Workload, pods: Iterable[PodInfo]) -> Iterator[Hashable]:
         storage = self._inventory.storage
         for pod in pods:
             yield from [("port", port.protocol, port.number) for port in host_ports(pod)]
             yield from [("disk", kind) for volume in pod.spec.get("volumes") or () for kind in DISKS if kind in volume]
-        for number in claims_of(self._inventory, workload):
+        for number in list_claims(self._inventory, workload):
             yield "claim", number
-            yield from [("volume", free["metadata"]["name"]) for free in storage.free_volumes(storage.claims[number])]
+            yield from [("volume", free["metadata"]["name"]) for free in storage.find_free_volumes(storage.claims[number])]
 
 
-def claims_of(inventory: Inventory, workload: Workload) -> list[int]:
+def list_claims(inventory: Inventory, workload: Workload) -> list[int]:
     """Return the numbers of all claims that the pods of a workload may use."""
     names = [name for pod in inventory.samples[workload] for name in claim_names(pod)]
     if workload.ref.kind == "StatefulSet":
@@ -216,4 +218,4 @@ def claims_of(inventory: Inventory, workload: Workload) -> list[int]:
             start = (value["spec"].get("ordinals") or {}).get("start", 0)
             count = workload.count_ordinals(is_scaled=True)
             names += [name for ordinal in range(start, start + count) for name in claims_of_ordinal(value, ordinal).values()]
-    return sorted({inventory.storage.number(workload.ref.namespace, name) for name in names})
+    return sorted({inventory.storage.number_claim(workload.ref.namespace, name) for name in names})

@@ -13,16 +13,16 @@ from functools import cached_property
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import UID_LABELS
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.jobs import derive_job, is_recurring
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.routes import find_reroutings
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Webhooks
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, Workload, get_pod_template
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.controllers.rollout import HASH
@@ -48,40 +48,40 @@ class Inventory:
 
     def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
         self.problem = problem
-        new = {ref_of(value): value for value in problem.objects if is_built_in(value)}
-        old = new if problem.old is None else {ref_of(value): value for value in problem.old if is_built_in(value)}
-        self.is_dump = any(controller_of(value) for ref, value in old.items() if ref.kind == "Pod")
+        new = {make_ref(value): value for value in problem.objects if is_built_in(value)}
+        old = new if problem.old is None else {make_ref(value): value for value in problem.old if is_built_in(value)}
+        self.is_dump = any(find_controller_ref(value) for ref, value in old.items() if ref.kind == "Pod")
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
         self.objects = [value for ref, value in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
         self.api = Api(self.objects, limits, problem.release)
-        self.nodes = [_node(value) for value in self.of_kind("Node")]
+        self.nodes = [_complete_node(value) for value in self.list_kind("Node")]
         if not self.nodes:
             raise InvalidInput("manifests", None, "expected at least one Node")
-        self.services = [value for value in self.of_kind("Service") if _selects_pods(value)]
+        self.services = [value for value in self.list_kind("Service") if _selects_pods(value)]
         self.old_selectors = {ref: value["spec"].get("selector") for ref, value in old.items() if ref.kind == "Service"}
-        self.budgets = [self.api.defaulted(value) for value in self.of_kind("PodDisruptionBudget")]
-        self.workloads = [*self._workloads(old, new, removed)]
+        self.budgets = [self.api.apply_defaults(value) for value in self.list_kind("PodDisruptionBudget")]
+        self.workloads = [*self._find_workloads(old, new, removed)]
         self.reroutings = dict(find_reroutings(old, self.services, self.workloads)) if new is not old else {}
         self.former_selectors = {
-            ref: old[ref]["spec"].get("selector") for ref in map(ref_of, self.budgets) if _is_reselected(ref, old, new)
+            ref: old[ref]["spec"].get("selector") for ref in map(make_ref, self.budgets) if _is_reselected(ref, old, new)
         }
         """The selectors that budgets have lost by the change."""
-        registered = [value for value in self.objects if ref_of(value) not in removed or value["kind"] not in WEBHOOKS]
+        registered = [value for value in self.objects if make_ref(value) not in removed or value["kind"] not in WEBHOOKS]
         self.webhooks = Webhooks(registered, limits)
         self.storage = Storage(self.api, self.objects, self.workloads)
 
-    def of_kind(self, kind: str) -> list[Json]:
+    def list_kind(self, kind: str) -> list[Json]:
         """Return the objects of a built-in kind."""
         return [value for value in self.objects if value["kind"] == kind]
 
     @cached_property
     def samples(self) -> dict[Workload, list[PodInfo]]:
         """A pod of each given version of each workload, after admission. It lacks the labels that controllers add."""
-        return {workload: [self._sample(workload, version) for version in workload.versions] for workload in self.workloads}
+        return {workload: [self._make_sample(workload, version) for version in workload.versions] for workload in self.workloads}
 
-    def _sample(self, workload: Workload, value: Json) -> PodInfo:
-        template = template_of(value)
+    def _make_sample(self, workload: Workload, value: Json) -> PodInfo:
+        template = get_pod_template(value)
         namespace = workload.ref.namespace
         pod = {"metadata": template["metadata"] | {"name": "sample"}, "spec": template["spec"]}
         if workload.ref.kind == "StatefulSet":  # whose containers mount volumes that the template lacks
@@ -92,32 +92,32 @@ class Inventory:
             others = [volume for volume in pod["spec"].get("volumes") or () if volume["name"] not in own_names]
             pod["spec"] = pod["spec"] | {"volumes": own + others}
         # A pod that already runs has passed admission. Like a rejected one, it is taken as it is.
-        admitted = "" if workload.ref.kind == "Pod" and workload.pods else self.api.admitted(namespace, pod)
+        admitted = "" if workload.ref.kind == "Pod" and workload.pods else self.api.admit(namespace, pod)
         if isinstance(admitted, str):
             admitted = {"kind": "Pod", "metadata": pod["metadata"] | {"namespace": namespace}, "spec": pod["spec"], "status": {}}
         return PodInfo(admitted)
 
-    def _workloads(self, old: dict[Ref, Json], new: dict[Ref, Json], removed: set[Ref]) -> Iterator[Workload]:
+    def _find_workloads(self, old: dict[Ref, Json], new: dict[Ref, Json], removed: set[Ref]) -> Iterator[Workload]:
         """Yield the workloads: recurring Jobs, owners of pods with both their versions, and pods without a modelled owner."""
         given = old | new
         owners = {ref for ref, manifest in given.items() if ref.kind in KINDS and ref.kind != "Pod" and _is_modelled(manifest)}
         pods: dict[Ref, list[Json]] = {}
         for ref, pod in old.items():
-            if ref.kind == "Pod" and not has_ended(pod) and (owner := owner_of(pod, given)) in owners:
+            if ref.kind == "Pod" and not has_ended(pod) and (owner := find_workload(pod, given)) in owners:
                 pods.setdefault(owner, []).append(pod)
-        limits = limits_of(self.objects)
+        limits = find_autoscaler_limits(self.objects)
         change = self.problem.change
         resets = dict(change.resets)
         for ref, value in given.items():
             if is_recurring(value, self.budgets):
                 if ref not in removed and (job := derive_job(value, self.budgets)):
-                    job = self._defaulted(job, None)
+                    job = self._apply_defaults(job, None)
                     yield Workload(ref, job, job, is_recurring=True)
             elif ref in owners:
-                installed = self._defaulted(old[ref], limits.get(ref)) if ref in old else None
+                installed = self._apply_defaults(old[ref], limits.get(ref)) if ref in old else None
                 updated = None if ref in removed else installed
                 if new is not old and ref in new and (ref.kind != "Job" or installed is None):
-                    updated = self._updated(installed, new[ref], limits.get(ref))
+                    updated = self._apply_update(installed, new[ref], limits.get(ref))
                 own = tuple(pods.get(ref, ()))
                 yield Workload(
                     ref,
@@ -129,25 +129,25 @@ class Inventory:
                     sets_replicas=ref in change.written,
                     reset=resets.get(ref),
                 )
-            elif ref.kind == "Pod" and not has_ended(value) and owner_of(value, given) not in owners:
-                has_started = bool(controller_of(value)) or value.get("status", {}).get("phase") == "Running"
-                pod = value if has_started else self.api.defaulted(value)
-                updated = None if ref in removed and not controller_of(value) else pod
-                yield Workload(ref, pod, updated, pods=(value,) if has_started else (), is_load=bool(controller_of(value)))
+            elif ref.kind == "Pod" and not has_ended(value) and find_workload(value, given) not in owners:
+                has_started = bool(find_controller_ref(value)) or value.get("status", {}).get("phase") == "Running"
+                pod = value if has_started else self.api.apply_defaults(value)
+                updated = None if ref in removed and not find_controller_ref(value) else pod
+                yield Workload(ref, pod, updated, pods=(value,) if has_started else (), is_load=bool(find_controller_ref(value)))
 
-    def _defaulted(self, value: Json, limits: tuple[int, int] | None) -> Json:
+    def _apply_defaults(self, value: Json, limits: tuple[int, int] | None) -> Json:
         if limits and "replicas" not in value["spec"]:
             value = value | {"spec": value["spec"] | {"replicas": limits[0]}}
-        stored = self.api.defaulted(_without_generated_selector(value))
+        stored = self.api.apply_defaults(_strip_generated_selector(value))
         return stored | {"status": value.get("status") or {}}
 
-    def _updated(self, installed: Json | None, value: Json, limits: tuple[int, int] | None) -> Json:
+    def _apply_update(self, installed: Json | None, value: Json, limits: tuple[int, int] | None) -> Json:
         """Return a workload after the new version is applied. If its spec is unchanged, that is `installed` itself."""
-        updated = self._defaulted(value, limits)
+        updated = self._apply_defaults(value, limits)
         if installed is None:
             return updated
         # The autoscaler, not the manifest, says how many replicas there are.
-        if limits and ref_of(value) not in self.problem.change.written:
+        if limits and make_ref(value) not in self.problem.change.written:
             replicas = min(max(installed["spec"]["replicas"], limits[0]), limits[1])
             updated = updated | {"spec": updated["spec"] | {"replicas": replicas}}
         if updated["spec"] == installed["spec"]:
@@ -162,7 +162,7 @@ def is_built_in(value: Json) -> bool:
     return (version, value["kind"]) in BY_NAME if version else value["kind"] in RESOURCES
 
 
-def _node(given: Json) -> Json:
+def _complete_node(given: Json) -> Json:
     """Add the hostname label and the allocatable resources, as a node's kubelet would."""
     metadata = given["metadata"]
     status = given.get("status") or {}
@@ -183,21 +183,21 @@ def _is_modelled(value: Json) -> bool:
     """Whether an object is explored as a workload. A ReplicaSet with an owner is not, and neither is a Job that has started."""
     if value["kind"] == "Job":
         return not (value.get("status") or {}).get("startTime")
-    return value["kind"] != "ReplicaSet" or controller_of(value) is None
+    return value["kind"] != "ReplicaSet" or find_controller_ref(value) is None
 
 
-def owner_of(pod: Json, given: dict[Ref, Json]) -> Ref | None:
+def find_workload(pod: Json, given: dict[Ref, Json]) -> Ref | None:
     """Return the workload of a pod. If a dump lacks its ReplicaSet, the Deployment is inferred from that set's name."""
-    owner = controller_of(pod)
+    owner = find_controller_ref(pod)
     if owner is None or owner.kind != "ReplicaSet":
         return owner
     if owner in given:
-        return controller_of(given[owner]) or owner
+        return find_controller_ref(given[owner]) or owner
     suffix = f"-{(pod['metadata'].get('labels') or {}).get(HASH)}"
     return Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix)) if owner.name.endswith(suffix) else owner
 
 
-def limits_of(objects: Iterable[Json]) -> dict[Ref, tuple[int, int]]:
+def find_autoscaler_limits(objects: Iterable[Json]) -> dict[Ref, tuple[int, int]]:
     """Return minReplicas and maxReplicas for each workload that has an autoscaler."""
     limits = {}
     for value in objects:
@@ -208,7 +208,7 @@ def limits_of(objects: Iterable[Json]) -> dict[Ref, tuple[int, int]]:
     return limits
 
 
-def _without_generated_selector(value: Json) -> Json:
+def _strip_generated_selector(value: Json) -> Json:
     """Remove the selector that a server has generated from a Job's UID, which another server would reject."""
     if value["kind"] != "Job" or value["spec"].get("manualSelector"):
         return value

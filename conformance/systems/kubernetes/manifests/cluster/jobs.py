@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from datetime import UTC
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_hook, find_selecting, labels_of_pods
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import derive_job_pod_labels, find_hook, find_selecting
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOW
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver import schedules
@@ -41,7 +41,7 @@ def derive_job(value: Json, budgets: Sequence[Json]) -> Json | None:
         spec = value["spec"] | ({TTL: 0} if hook.is_deleted else {})
         runs = hook.runs
     else:
-        spec = _spec_of_cron_job(value["spec"])
+        spec = _derive_job_spec(value["spec"])
         runs = not value["spec"].get("suspend")
     if not runs or not _is_selected(value, spec, budgets):
         return None
@@ -50,11 +50,11 @@ def derive_job(value: Json, budgets: Sequence[Json]) -> Json | None:
 
 
 def _is_selected(value: Json, spec: Json, budgets: Sequence[Json]) -> bool:
-    labels = labels_of_pods(value["metadata"]["name"], spec["template"])
+    labels = derive_job_pod_labels(value["metadata"]["name"], spec["template"])
     return bool(find_selecting(budgets, value["metadata"]["namespace"], labels))
 
 
-def _spec_of_cron_job(cron_job: Json) -> Json:
+def _derive_job_spec(cron_job: Json) -> Json:
     spec: Json = dict(cron_job["jobTemplate"]["spec"])
     if cron_job.get("successfulJobsHistoryLimit") == 0:
         spec[TTL] = 0

@@ -17,11 +17,11 @@ from collections.abc import Iterator, Sequence
 from difflib import get_close_matches
 from typing import NamedTuple
 
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.files import shown
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 ANNOTATION = "kubeproof.io/ready-when"
 CONDITION = re.compile(r"leader|quorum(?: +(?P<size>[1-9][0-9]{0,8}))?|service +(?:(?P<namespace>[\w-]+)/)?(?P<name>[\w-]+)")
@@ -50,7 +50,7 @@ def find_needs(workload: Json, template: Json) -> Needs:
     try:
         return _parse(annotations[ANNOTATION], workload["metadata"]["namespace"])
     except ValueError as error:  # Only the objects of a Run come here without validate_needs.
-        raise InvalidInput(str(ref_of(workload)), None, f"{ANNOTATION}: {error}") from None
+        raise InvalidInput(str(make_ref(workload)), None, f"{ANNOTATION}: {error}") from None
 
 
 def validate_needs(objects: Sequence[Found], others: Sequence[Found]) -> None:
@@ -60,19 +60,19 @@ def validate_needs(objects: Sequence[Found], others: Sequence[Found]) -> None:
         # Controllers copy annotations to what they create.
         if found.origin is None or found.value["metadata"].get("ownerReferences"):
             continue
-        for keys, text in _annotations(found.value):
+        for keys, text in _find_similar_annotations(found.value):
             if problem := _find_problem(found, keys[-1], text, services):
-                raise found.origin.invalid(f"{found.ref}: {keys[-1]}: {problem}", *keys)
+                raise found.origin.make_error(f"{found.ref}: {keys[-1]}: {problem}", *keys)
 
 
-def _annotations(value: Json, keys: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], str]]:
+def _find_similar_annotations(value: Json, keys: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], str]]:
     """Yield the path and value of each annotation that is named like ours, in an object and its templates."""
     for name, text in value.get("metadata", {}).get("annotations", {}).items():
         if get_close_matches(name, [ANNOTATION], cutoff=0.85):
             yield (*keys, "metadata", "annotations", name), text
     for field in ("template", "jobTemplate"):
         if template := value.get("spec", {}).get(field):
-            yield from _annotations(template, (*keys, "spec", field))
+            yield from _find_similar_annotations(template, (*keys, "spec", field))
 
 
 def _find_problem(found: Found, name: str, text: str, services: Sequence[Ref]) -> str:
@@ -88,7 +88,7 @@ def _find_problem(found: Found, name: str, text: str, services: Sequence[Ref]) -
         return "expected quorum N, since a DaemonSet has no replicas"
     for needed in needs.services:
         if needed not in services:
-            hint = similar(needed.name, [service.name for service in services if service.namespace == needed.namespace])
+            hint = suggest_similar(needed.name, [service.name for service in services if service.namespace == needed.namespace])
             return f"expected a Service of the input, got {needed.namespace}/{needed.name}{hint}"
     return ""
 
@@ -99,7 +99,7 @@ def _parse(text: str, namespace: str) -> Needs:
     for part in map(str.rstrip, re.split(r"(?:\n\s*+,?|,)\s*", text.strip())):
         found = CONDITION.fullmatch(part)
         if not found:
-            raise ValueError(f"expected leader, quorum, quorum N or service [NAMESPACE/]NAME, got {shown(part)}")
+            raise ValueError(f"expected leader, quorum, quorum N or service [NAMESPACE/]NAME, got {quote_value(part)}")
         if part == "leader":
             needs = needs._replace(is_leader_only=True)
         elif found["name"]:

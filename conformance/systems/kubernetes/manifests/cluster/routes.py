@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.controllers.services import target_port
 
 
@@ -31,7 +31,7 @@ def find_reroutings(
 ) -> Iterator[tuple[Ref, Rerouting]]:
     """Yield the Services that lose pods by a change: by their selector or ports, or by the labels or ports of the pods."""
     for service in services:
-        ref = ref_of(service)
+        ref = make_ref(service)
         if ref not in old or not old[ref]["spec"].get("selector"):
             continue
         is_rerouted = False
@@ -40,7 +40,7 @@ def find_reroutings(
             if not workload.installed or not _selects(old[ref], workload.installed):
                 continue
             is_rerouted |= workload.updated is None or not all(_selects(service, version) for version in workload.versions)
-            pods = [template_of(version) for version in workload.versions]
+            pods = [get_pod_template(version) for version in workload.versions]
             for port in _find_served(old[ref], service, pods[0]):
                 if port not in ports and not all(target_port(port, pod) for pod in pods):
                     ports.append(port)
@@ -50,7 +50,7 @@ def find_reroutings(
 
 def _selects(service: Json, workload: Json) -> bool:
     """Whether a Service selects the pods of a workload. Labels that a StatefulSet adds to its pods are assumed to match."""
-    labels = template_of(workload)["metadata"].get("labels") or {}
+    labels = get_pod_template(workload)["metadata"].get("labels") or {}
     wanted = [(key, value) for key, value in service["spec"]["selector"].items() if "statefulset.kubernetes.io/" not in key]
     is_same_namespace = service["metadata"]["namespace"] == workload["metadata"]["namespace"]
     return is_same_namespace and all(labels.get(key) == value for key, value in wanted)

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api, resume
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.drivers import Reach, attaches, find_reach, is_attachable
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, get_pod_template
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
@@ -56,26 +56,30 @@ class Storage:
     def __init__(self, api: Api, objects: Sequence[Json], workloads: Iterable[Workload]) -> None:
         self._api = api
         self.assumptions: dict[str, None] = {}
-        self.classes = {given["metadata"]["name"]: api.defaulted(given) for given in objects if given["kind"] == "StorageClass"}
+        self.classes = {
+            given["metadata"]["name"]: api.apply_defaults(given) for given in objects if given["kind"] == "StorageClass"
+        }
         self.classes[ASSUMED] = {"metadata": {"name": ASSUMED}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
         self.volumes = {
-            given["metadata"]["name"]: _volume(api, given) for given in objects if given["kind"] == "PersistentVolume"
+            given["metadata"]["name"]: _prepare_volume(api, given) for given in objects if given["kind"] == "PersistentVolume"
         }
-        self._drivers = {given["metadata"]["name"]: api.defaulted(given) for given in objects if given["kind"] == "CSIDriver"}
+        self._drivers = {
+            given["metadata"]["name"]: api.apply_defaults(given) for given in objects if given["kind"] == "CSIDriver"
+        }
         self.claims: list[Claim] = []
         self.numbers: dict[Key, int] = {}
         for given in objects:
             if given["kind"] == "PersistentVolumeClaim":
-                self._add(api.defaulted(given))
+                self._add(api.apply_defaults(given))
         versions = [(workload, value) for workload in workloads for value in workload.versions]
         for workload, value in versions:
-            self._add_of_pods(value, workload.count_ordinals(is_scaled=False))
+            self._add_template_claims(value, workload.count_ordinals(is_scaled=False))
         for workload, value in versions:  # after all others, so that claims which may never exist use no quota
-            self._add_of_pods(value, workload.count_ordinals(is_scaled=True))
+            self._add_template_claims(value, workload.count_ordinals(is_scaled=True))
         for _, value in versions:
             self._add_missing(value)
 
-    def free_volumes(self, claim: Claim) -> list[Json]:
+    def find_free_volumes(self, claim: Claim) -> list[Json]:
         """Return the volumes of the input to which an unbound claim might be bound."""
         name = storage_class(claim.object)
         if claim.object["spec"].get("volumeName"):
@@ -86,7 +90,7 @@ class Storage:
             if storage_class(volume) == name and volume["status"]["phase"] == "Available"
         ]
 
-    def number(self, namespace: str, name: str) -> int:
+    def number_claim(self, namespace: str, name: str) -> int:
         """Return the number of a claim. An unknown claim is assumed to exist, and is added."""
         if Key(namespace, name) not in self.numbers:
             self.assumptions[f"The claim {name} is not in the input: it exists, and every node can use it."] = None
@@ -95,7 +99,7 @@ class Storage:
             self._register(Claim(value, "anywhere", is_attached=False))
         return self.numbers[Key(namespace, name)]
 
-    def _add_of_pods(self, value: Json, replicas: int) -> None:
+    def _add_template_claims(self, value: Json, replicas: int) -> None:
         """Add the claims that the StatefulSet controller creates for the first `replicas` pods."""
         namespace = value["metadata"]["namespace"]
         start = (value["spec"].get("ordinals") or {}).get("start", 0)
@@ -109,15 +113,15 @@ class Storage:
                 response = Response(201, {})
                 if Key(namespace, body["metadata"]["name"]) not in self.numbers:
                     present = (known.object for known in self.claims if not known.rejection and "status" in known.object)
-                    rejection = self._api.quota_rejection(PERSISTENT_VOLUME_CLAIMS, namespace, body, present)
+                    rejection = self._api.find_quota_rejection(PERSISTENT_VOLUME_CLAIMS, namespace, body, present)
                     claim = body | {"kind": "PersistentVolumeClaim", "metadata": body["metadata"] | {"namespace": namespace}}
-                    self._add(self._api.defaulted(claim), rejection)
+                    self._add(self._api.apply_defaults(claim), rejection)
 
     def _add_missing(self, value: Json) -> None:
         own = {claim["metadata"]["name"] for claim in value["spec"].get("volumeClaimTemplates") or ()}
-        for volume in template_of(value)["spec"].get("volumes") or ():
+        for volume in get_pod_template(value)["spec"].get("volumes") or ():
             if "persistentVolumeClaim" in volume and volume["name"] not in own:
-                self.number(value["metadata"]["namespace"], volume["persistentVolumeClaim"]["claimName"])
+                self.number_claim(value["metadata"]["namespace"], volume["persistentVolumeClaim"]["claimName"])
 
     def _add(self, value: Json, rejection: str = "") -> None:
         annotations = value["metadata"].get("annotations") or {}
@@ -131,13 +135,13 @@ class Storage:
             volume = best_match(value, self.volumes.values(), waits_for_pod=waits_for_consumer)
         if volume is not None:
             name = volume["metadata"]["name"]
-            self.volumes[name] = taken(volume, value)
+            self.volumes[name] = bind_volume(volume, value)
             is_attached = not is_shared and is_attachable(volume, self._drivers)
-            self._register(Claim(bound(value, name), "anywhere", is_attached, rejection=rejection))
+            self._register(Claim(bind_claim(value, name), "anywhere", is_attached, rejection=rejection))
         else:
-            self._register(self._unbound(value, is_shared=is_shared)._replace(rejection=rejection))
+            self._register(self._make_unbound(value, is_shared=is_shared)._replace(rejection=rejection))
 
-    def _unbound(self, value: Json, *, is_shared: bool) -> Claim:
+    def _make_unbound(self, value: Json, *, is_shared: bool) -> Claim:
         """Return the `Claim` for a claim without a volume in the input.
 
         It is assumed to get one, unless its class has no provisioner and the input lists the volumes of that class.
@@ -169,30 +173,30 @@ class Storage:
         self.claims.append(claim)
 
 
-def bound(claim: Json, volume: str) -> Json:
+def bind_claim(claim: Json, volume: str) -> Json:
     """Return a claim as it is once it is bound to a volume."""
     annotations = (claim["metadata"].get("annotations") or {}) | {BIND_COMPLETED: "yes"}
     return claim | {"metadata": claim["metadata"] | {"annotations": annotations}, "spec": claim["spec"] | {"volumeName": volume}}
 
 
-def taken(volume: Json, claim: Json) -> Json:
+def bind_volume(volume: Json, claim: Json) -> Json:
     """Return a volume as it is once it is bound to a claim."""
     reference = key_of(claim)._asdict()
     return volume | {"spec": volume["spec"] | {"claimRef": reference}, "status": {"phase": "Bound"}}
 
 
-def provisioned(name: str, label: str, values: Sequence[str]) -> Json:
+def provision_volume(name: str, label: str, values: Sequence[str]) -> Json:
     """Return a volume that only the nodes with one of these values of a label can use."""
     terms = [{"matchExpressions": [{"key": label, "operator": "In", "values": [*values]}]}]
     return {"metadata": {"name": name}, "spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}}
 
 
-def _volume(api: Api, given: Json) -> Json:
+def _prepare_volume(api: Api, given: Json) -> Json:
     """Return a given volume with its phase. Its claimRef loses the UID, since the UIDs of claims are not kept."""
-    volume = api.defaulted(given)
+    volume = api.apply_defaults(given)
     reference = volume["spec"].get("claimRef")
     if not reference:
         return volume | {"status": {"phase": "Available"}}
     if given.get("status", {}).get("phase") in ("Released", "Failed"):
         return volume | {"status": {"phase": "Released"}}
-    return taken(volume, {"metadata": reference})
+    return bind_volume(volume, {"metadata": reference})

@@ -17,9 +17,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api, as_written
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api, strip_server_fields
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.webhook_calls import Webhooks as Calls
 from kubeproof.impl.client.requests import PODS, create, delete_by_name, merge
@@ -79,37 +79,39 @@ class Webhooks:
                 if definition.get("failurePolicy", "Fail") == "Fail":
                     service = definition["clientConfig"].get("service")
                     ref = Ref("Service", service["namespace"], service["name"]) if service else None
-                    self.definitions[Webhook(ref_of(configuration), definition["name"], ref)] = definition
+                    self.definitions[Webhook(make_ref(configuration), definition["name"], ref)] = definition
 
     def find_intercepted(self, webhook: Webhook, workload: Workload, pod: Json) -> set[Operation]:
         """Return the requests for a workload and one of its pods that a webhook intercepts."""
         value = workload.versions[-1]
         rules = self.definitions[webhook].get("rules") or ()
-        operations = [possible for possible in _operations_of(value) if any(_may_match(rule, possible, value) for rule in rules)]
+        operations = [
+            possible for possible in _list_operations(value) if any(_may_match(rule, possible, value) for rule in rules)
+        ]
         if not operations:
             return set()
         api = self._api
-        subjects = _subjects(value, pod)
-        api.admitted(workload.ref.namespace, subjects[0])  # This creates its namespace and its account.
+        subjects = _build_targets(value, pod)
+        api.admit(workload.ref.namespace, subjects[0])  # This creates its namespace and its account.
         # The webhook is created last and deleted first, so that it does not intercept the setup and the cleanup.
-        present = [*subjects, self._configuration(webhook)]
+        present = [*subjects, self._build_configuration(webhook)]
         for subject in present:
             api.handle(create(RESOURCES[subject["kind"]].path(key_of(subject).namespace), subject))
         intercepted = set()
         for operation in operations:
-            request = _request(operation, value, subjects, pod["spec"])
+            request = _build_request(operation, value, subjects, pod["spec"])
             response = api.handle(request, is_dry_run=True, webhooks=Calls.UNREACHABLE)
             if f'failed calling webhook "{webhook.name}"' in response.body.get("message", ""):
                 intercepted.add(operation)
         for subject in reversed(present):
-            api.handle(delete_by_name(_path(subject), gracePeriodSeconds=0, propagationPolicy="Background"))
+            api.handle(delete_by_name(_get_path(subject), gracePeriodSeconds=0, propagationPolicy="Background"))
         return intercepted
 
     @cached_property
     def _api(self) -> Api:
         return Api([value for value in self._objects if value["kind"] != "ResourceQuota"], self._limits)
 
-    def _configuration(self, webhook: Webhook) -> Json:
+    def _build_configuration(self, webhook: Webhook) -> Json:
         definition = self.definitions[webhook]
         conditions = [
             condition for condition in definition.get("matchConditions") or () if not UNKNOWABLE.search(condition["expression"])
@@ -122,7 +124,7 @@ class Webhooks:
         }
 
 
-def _operations_of(workload: Json) -> list[Operation]:
+def _list_operations(workload: Json) -> list[Operation]:
     operations = [CREATE_POD, DELETE_POD, EVICT_POD, BIND_POD, REPORT_POD]
     if workload["kind"] in ROLLING:
         operations.append(APPLY)
@@ -137,20 +139,22 @@ def _may_match(rule: Json, operation: Operation, workload: Json) -> bool:
     return any(pattern.partition("/")[0] in ("*", resource) for pattern in rule.get("resources") or ())
 
 
-def _subjects(workload: Json, pod: Json) -> list[Json]:
+def _build_targets(workload: Json, pod: Json) -> list[Json]:
     """Return the objects that requests change: the pod, the workload unless it is a pod or a Job, and its ReplicaSet."""
     namespace, name = key_of(workload)
     metadata = pod["metadata"] | {"namespace": namespace, "name": f"{name}-1"}
-    subjects = [as_written({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": pod["spec"] | {"nodeName": NODE}})]
+    subjects = [
+        strip_server_fields({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": pod["spec"] | {"nodeName": NODE}})
+    ]
     if workload["kind"] in ROLLING:
-        subjects.append(as_written(workload))
+        subjects.append(strip_server_fields(workload))
     if workload["kind"] == "Deployment":
         spec = {field: workload["spec"][field] for field in ("replicas", "selector", "template")}
         subjects.append(subjects[0] | {"apiVersion": "apps/v1", "kind": "ReplicaSet", "spec": spec})
     return subjects
 
 
-def _request(operation: Operation, workload: Json, subjects: Sequence[Json], spec: Json) -> Request:
+def _build_request(operation: Operation, workload: Json, subjects: Sequence[Json], spec: Json) -> Request:
     """Return a request in the name of its sender, since match conditions often exempt components. `spec` is that of a new pod."""
     pod = subjects[0]
     last = subjects[-1]
@@ -162,13 +166,13 @@ def _request(operation: Operation, workload: Json, subjects: Sequence[Json], spe
     controller = ACCOUNT + CONTROLLERS[workload["kind"]] if workload["kind"] in CONTROLLERS else ""
     request, user = {
         CREATE_POD: (create(PODS.path(namespace), pod | renamed | {"spec": spec}), controller),
-        DELETE_POD: (delete_by_name(_path(pod)), controller),
-        EVICT_POD: (create(f"{_path(pod)}/eviction", eviction), ""),
-        BIND_POD: (create(f"{_path(pod)}/binding", binding), "system:kube-scheduler"),
-        REPORT_POD: (merge(f"{_path(pod)}/status", {"status": {"phase": "Running"}}), f"system:node:{NODE}"),
+        DELETE_POD: (delete_by_name(_get_path(pod)), controller),
+        EVICT_POD: (create(f"{_get_path(pod)}/eviction", eviction), ""),
+        BIND_POD: (create(f"{_get_path(pod)}/binding", binding), "system:kube-scheduler"),
+        REPORT_POD: (merge(f"{_get_path(pod)}/status", {"status": {"phase": "Running"}}), f"system:node:{NODE}"),
         CREATE_SET: (create(RESOURCES["ReplicaSet"].path(namespace), last | renamed), f"{ACCOUNT}deployment-controller"),
-        UPDATE_SET: (merge(_path(last), change), f"{ACCOUNT}deployment-controller"),
-        APPLY: (merge(_path(workload), change), ""),
+        UPDATE_SET: (merge(_get_path(last), change), f"{ACCOUNT}deployment-controller"),
+        APPLY: (merge(_get_path(workload), change), ""),
     }[operation]
     headers = dict(request.headers)
     if user:
@@ -178,5 +182,5 @@ def _request(operation: Operation, workload: Json, subjects: Sequence[Json], spe
     return request._replace(headers=headers)
 
 
-def _path(value: Json) -> str:
+def _get_path(value: Json) -> str:
     return RESOURCES[value["kind"]].path(*key_of(value))

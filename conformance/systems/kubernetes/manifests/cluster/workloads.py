@@ -1,9 +1,9 @@
 """`Workload`: an object that has pods, as `kubeproof manifests` explores it.
 
 It combines the deployed and the new manifest of the object with its autoscaler's limits, and with its pods if the input is a
-dump. `in_version` produces the object that a rollout applies; without `--from`, it changes an annotation of the template, as
-`kubectl rollout restart` does. `replicas` and `peak` give upper bounds on its pods during an event, for the analysis of
-capacity and quotas.
+dump. `build_version` produces the object that a rollout applies; without `--from`, it changes an annotation of the template, as
+`kubectl rollout restart` does. `count_replicas` and `count_peak_pods` give upper bounds on its pods during an event, for the
+analysis of capacity and quotas.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Workload:
     is_recurring: bool = False
     """Whether it is a CronJob or a hook. Its objects are then the Job of one run."""
 
-    def in_version(self, version: Version) -> Json | None:
+    def build_version(self, version: Version) -> Json | None:
         """Return the object as it is in a version, or None if that version lacks it."""
         value = self.installed if version in (INSTALLED, EARLIER) else self.updated
         is_as_given = version == INSTALLED or (version == Version(1) and not self.is_restarted)
@@ -67,14 +67,14 @@ class Workload:
 
     def is_changed(self, old: Version, new: Version) -> bool:
         """Whether applying a version after another one does anything."""
-        return self.in_version(old) != self.in_version(new) or (new.number == 1 and self.reset is not None)
+        return self.build_version(old) != self.build_version(new) or (new.number == 1 and self.reset is not None)
 
-    def changes_in(self, stages: Sequence[Stage]) -> int:
+    def count_changes(self, stages: Sequence[Stage]) -> int:
         """Return how many of the versions that the stages apply differ from their predecessor."""
         versions = [INSTALLED, *[version for stage in stages for version in stage.versions]]
         return sum(self.is_changed(old, new) for old, new in pairwise(versions))
 
-    def replicas(self, stages: Sequence[Stage]) -> int:
+    def count_replicas(self, stages: Sequence[Stage]) -> int:
         """Return the most replicas that it requests during an event. For a DaemonSet, that is per node."""
         wanted = [value["spec"].get("replicas", value["spec"].get("parallelism", 1)) for value in self.versions]
         if self.limits and any("scale" in stage.events for stage in stages):
@@ -83,23 +83,25 @@ class Workload:
 
     def count_ordinals(self, *, is_scaled: bool) -> int:
         """Return for how many pods of a StatefulSet a search may need claims, at first or with its autoscaler and its dump."""
-        counts = [self.replicas(())]
+        counts = [self.count_replicas(())]
         if is_scaled:
             counts += [self.limits[1] if self.limits else 0, len(self.pods)]
         return max([count for count in counts if count <= REPLICAS_MAX], default=0)
 
     def is_too_large(self, stages: Sequence[Stage]) -> bool:
         """Return whether it has more pods during an event than can be explored."""
-        return max(self.replicas(stages), len(self.pods)) > REPLICAS_MAX
+        return max(self.count_replicas(stages), len(self.pods)) > REPLICAS_MAX
 
-    def peak(self, stages: Sequence[Stage]) -> int:
+    def count_peak_pods(self, stages: Sequence[Stage]) -> int:
         """Return the most pods, terminating ones included, that occupy usable nodes at a time. For a DaemonSet, per node."""
         if self.ref.kind in ("StatefulSet", "Pod") or (self.ref.kind == "DaemonSet" and not self._surges):
-            return self.replicas(stages) if self.ref.kind == "DaemonSet" else max(self.replicas(stages), len(self.pods))
+            return (
+                self.count_replicas(stages) if self.ref.kind == "DaemonSet" else max(self.count_replicas(stages), len(self.pods))
+            )
         # Each rollout can add a full set of pods while the old ones terminate. So can a disruption during it, and a failover.
         generations = 1
         for number, stage in enumerate(stages):
-            changes = self.changes_in(stages[: number + 1]) - self.changes_in(stages[:number])
+            changes = self.count_changes(stages[: number + 1]) - self.count_changes(stages[:number])
             is_disturbed = changes and (self.reset is not None or any(event in (*FAULTS, "scale") for event in stage.events))
             overlapping = 1 + changes
             if is_disturbed:
@@ -107,8 +109,8 @@ class Workload:
             if "failover" in stage.events:
                 overlapping += 1
             generations = max(generations, overlapping)
-        wanted = generations * self.replicas(stages)
-        return wanted if self.ref.kind == "DaemonSet" else wanted + max(0, len(self.pods) - self.replicas(stages))
+        wanted = generations * self.count_replicas(stages)
+        return wanted if self.ref.kind == "DaemonSet" else wanted + max(0, len(self.pods) - self.count_replicas(stages))
 
     @property
     def _surges(self) -> bool:
@@ -116,7 +118,7 @@ class Workload:
         return any(limit.get("maxSurge") not in (None, 0, "0%") for limit in limits)
 
 
-def template_of(value: Json) -> Json:
+def get_pod_template(value: Json) -> Json:
     """Return the pod template of a workload. A bare pod is its own template."""
     if value["kind"] != "Pod":
         template: Json = value["spec"]["template"]

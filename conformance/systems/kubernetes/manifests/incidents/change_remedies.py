@@ -10,20 +10,20 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import limits_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import find_autoscaler_limits
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending, named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_ending, format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing, Problem
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 
 
 def advise_on_change(counterexample: Counterexample, problem: Problem) -> Iterator[str]:
     """Yield what to keep of the deployed version. It is not explored, since most of these causes are in no explored object."""
     violation = counterexample.violation
-    causes = "\n".join([violation.message, *ending(counterexample)])
+    causes = "\n".join([violation.message, *describe_ending(counterexample)])
     for missing in problem.change.missing:
         # The look-ahead keeps a message about `config` from matching one about `config-2`.
         if re.search(rf"{re.escape(missing.message)}(?![\w/-]|\.\w)", causes):
@@ -44,19 +44,19 @@ def _advise_on_reference(missing: Missing) -> str:
 
 
 def _advise_on_resets(violation: Violation, problem: Problem) -> Iterator[str]:
-    limits = limits_of(problem.objects)
+    limits = find_autoscaler_limits(problem.objects)
     for ref, replicas in problem.change.resets:
         if ref in violation.workloads and replicas < limits[ref][0]:
             yield (
-                f"keep replicas in {named(ref)}, at {limits[ref][0]} or more: the change sets it to {replicas}. "
+                f"keep replicas in {format_ref(ref)}, at {limits[ref][0]} or more: the change sets it to {replicas}. "
                 "To leave it to the autoscaler, first remove it with `kubectl apply edit-last-applied`"
             )
 
 
 def _advise_on_scaling(violation: Violation, problem: Problem) -> Iterator[str]:
     """Yield advice if the change leaves a budget fewer replicas than it requires, as it does by omitting the field."""
-    old = {ref_of(value): value.get("spec", {}) for value in problem.old or ()}
-    new = {ref_of(value): value.get("spec", {}) for value in problem.objects}
+    old = {make_ref(value): value.get("spec", {}) for value in problem.old or ()}
+    new = {make_ref(value): value.get("spec", {}) for value in problem.objects}
     required = new[violation.subject].get("minAvailable") if violation.subject in new else None
     replicas = {ref: new[ref].get("replicas", 0) for ref in violation.workloads if ref in new}
     if not isinstance(required, int) or sum(replicas.values()) >= required:
@@ -64,24 +64,24 @@ def _advise_on_scaling(violation: Violation, problem: Problem) -> Iterator[str]:
     for ref, after in replicas.items():
         before = old.get(ref, {}).get("replicas", 0)
         if after < before:
-            yield f"keep replicas: {before} in {named(ref)}, which the change scales down to {after}, or lower minAvailable"
+            yield f"keep replicas: {before} in {format_ref(ref)}, which the change scales down to {after}, or lower minAvailable"
 
 
 def _advise_on_service(violation: Violation, problem: Problem) -> Iterator[str]:
-    old = {ref_of(value): value for value in problem.old or ()}
-    new = {ref_of(value): value for value in problem.objects}
+    old = {make_ref(value): value for value in problem.old or ()}
+    new = {make_ref(value): value for value in problem.objects}
     service = violation.subject
     if service is None or service not in old or service not in new:
         return
     if " with a port named " in violation.message:
-        yield f"keep the deployed name of the port in the pods and in {named(service)}, or give its targetPort as a number"
+        yield f"keep the deployed name of the port in the pods and in {format_ref(service)}, or give its targetPort as a number"
     for ref in violation.workloads:
         if ref not in old or ref not in new or not _selects(old[service], old[ref]):
             continue
         if not (_selects(new[service], old[ref]) and _selects(new[service], new[ref])):
-            yield f"let {named(service)} select labels that both the old and the new pods of {named(ref)} have"
+            yield f"let {format_ref(service)} select labels that both the old and the new pods of {format_ref(ref)} have"
 
 
 def _selects(service: Json, workload: Json) -> bool:
-    labels = (template_of(workload) or {}).get("metadata", {}).get("labels") or {}
-    return any(find_selecting([service], ref_of(workload).namespace, labels))
+    labels = (find_pod_template(workload) or {}).get("metadata", {}).get("labels") or {}
+    return any(find_selecting([service], make_ref(workload).namespace, labels))

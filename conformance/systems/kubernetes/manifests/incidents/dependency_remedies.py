@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import ANNOTATION, NO_NEEDS, Needs, find_needs
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import named
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, propose_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.patches.merge import merged
@@ -22,19 +22,19 @@ _WEBHOOK = re.compile(r"the webhook (\S+) of (\S+) (\S+) waits for")
 Objects = Mapping[Ref, Json]
 
 
-def dependency_remedies(counterexample: Counterexample, objects: Objects) -> Iterator[Remedy]:
+def propose_dependency_remedies(counterexample: Counterexample, objects: Objects) -> Iterator[Remedy]:
     """Yield changes that let a workload proceed without the pods that it waits for, or that keep those pods."""
     rejections = [found for write in counterexample.blocked if (found := _WEBHOOK.search(write.detail))]
     for name, kind, configuration in dict.fromkeys([rejection.groups() for rejection in rejections]):
         if (ref := Ref(kind, "", configuration)) in objects:
-            yield from _for_webhook(counterexample, objects, ref, name)
+            yield from _propose_for_webhook(counterexample, objects, ref, name)
     for ref in counterexample.violation.workloads:
         template = objects.get(ref, {}).get("spec", {}).get("template")
         if template and (needs := find_needs(objects[ref], template)) != NO_NEEDS:
-            yield from _for_needs(counterexample, objects, ref, needs)
+            yield from _propose_for_needs(counterexample, objects, ref, needs)
 
 
-def _for_webhook(counterexample: Counterexample, objects: Objects, ref: Ref, name: str) -> Iterator[Remedy]:
+def _propose_for_webhook(counterexample: Counterexample, objects: Objects, ref: Ref, name: str) -> Iterator[Remedy]:
     webhooks = objects[ref]["webhooks"]
     webhook = next(other for other in webhooks if other["name"] == name)
     service = Ref("Service", webhook["clientConfig"]["service"]["namespace"], webhook["clientConfig"]["service"]["name"])
@@ -52,7 +52,7 @@ def _for_webhook(counterexample: Counterexample, objects: Objects, ref: Ref, nam
         drawback = "the other workloads of that namespace are exempt, too" if has_neighbours else ""
         what = f"exempt the namespace {service.namespace} from the webhook {name}"
         yield Remedy(what, change(namespaceSelector=selector), drawback)
-    yield from _for_backends(counterexample, objects, service)
+    yield from _propose_for_backends(counterexample, objects, service)
     what = f"set failurePolicy: Ignore in the webhook {name}"
     yield Remedy(what, change(failurePolicy="Ignore"), "requests are admitted without it while it is down")
 
@@ -63,48 +63,48 @@ def _exclude(selector: Json | None, key: str, value: str) -> Json:
     return selector | {"matchExpressions": [*selector.get("matchExpressions", ()), expression]}
 
 
-def _for_needs(counterexample: Counterexample, objects: Objects, ref: Ref, needs: Needs) -> Iterator[Remedy]:
+def _propose_for_needs(counterexample: Counterexample, objects: Objects, ref: Ref, needs: Needs) -> Iterator[Remedy]:
     value = objects[ref]
     is_stuck = counterexample.violation.property not in ("available", "budget_kept")
     if is_stuck and ref.kind == "StatefulSet" and value["spec"].get("podManagementPolicy") != "Parallel":
-        what = f"set podManagementPolicy: Parallel in {named(ref)} (the field is immutable: recreate the StatefulSet)"
+        what = f"set podManagementPolicy: Parallel in {format_ref(ref)} (the field is immutable: recreate the StatefulSet)"
         yield Remedy(what, {ref: merged(value, {"spec": {"podManagementPolicy": "Parallel"}})})
     if needs.is_leader_only:
-        yield from _for_leader(counterexample, ref, value)
+        yield from _propose_for_leader(counterexample, ref, value)
     for service in needs.services:
         if not is_stuck:
-            yield from _for_backends(counterexample, objects, service)
+            yield from _propose_for_backends(counterexample, objects, service)
         elif service in objects and not objects[service]["spec"].get("publishNotReadyAddresses"):
             published = merged(objects[service], {"spec": {"publishNotReadyAddresses": True}})
-            what = f"set publishNotReadyAddresses: true in {named(service)}"
+            what = f"set publishNotReadyAddresses: true in {format_ref(service)}"
             yield Remedy(what, {service: published}, "its clients then reach pods that are not ready")
     without = {"metadata": {"annotations": {ANNOTATION: None}}}
     change = without | {"spec": {"template": without}}
-    what = f"let the readiness probe of {named(ref)} check only its own pod, and remove {ANNOTATION}"
+    what = f"let the readiness probe of {format_ref(ref)} check only its own pod, and remove {ANNOTATION}"
     yield Remedy(what, {ref: merged(value, change)}, "its pods then get requests that they may be unable to serve")
 
 
-def _for_leader(counterexample: Counterexample, ref: Ref, value: Json) -> Iterator[Remedy]:
+def _propose_for_leader(counterexample: Counterexample, ref: Ref, value: Json) -> Iterator[Remedy]:
     """Yield remedies for controllers and budgets that wait for a second ready pod."""
     if counterexample.violation.property == "rollout_ends":
         if ref.kind == "Deployment":
             strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": "100%"}}
-            what = f"roll out {named(ref)} with maxUnavailable: 100%"
+            what = f"roll out {format_ref(ref)} with maxUnavailable: 100%"
             yield Remedy(what, {ref: merged(value, {"spec": {"strategy": strategy}})})
         elif "updateStrategy" in value["spec"] and value["spec"].get("podManagementPolicy") != "OrderedReady":
             changed = merged(value, {"spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}}})
-            what = f"use the update strategy OnDelete in {named(ref)}"
+            what = f"use the update strategy OnDelete in {format_ref(ref)}"
             yield Remedy(what, {ref: changed}, "you then delete its pods to update them, the leader last")
     for budget in dict.fromkeys([blocking for write in counterexample.blocked for blocking in write.budgets]):
-        yield Remedy(f"delete {named(budget)}, which can never let the only ready pod go", {budget: None})
+        yield Remedy(f"delete {format_ref(budget)}, which can never let the only ready pod go", {budget: None})
 
 
-def _for_backends(counterexample: Counterexample, objects: Objects, service: Ref) -> Iterator[Remedy]:
+def _propose_for_backends(counterexample: Counterexample, objects: Objects, service: Ref) -> Iterator[Remedy]:
     """Yield the remedies that would keep a needed Service available, as if its outage were the violation."""
     backends = _find_backends(counterexample, objects, service)
     violation = replace(counterexample.violation, property="available", subject=service, workloads=backends)
     if backends:
-        yield from remedies(replace(counterexample, violation=violation), objects)
+        yield from propose_remedies(replace(counterexample, violation=violation), objects)
 
 
 def _find_backends(counterexample: Counterexample, objects: Objects, service: Ref) -> tuple[Ref, ...]:

@@ -13,17 +13,17 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.difference import Different
-from kubeproof.conformance.run.format import Judged, Violation
+from kubeproof.conformance.run.difference import ReplayMismatch
+from kubeproof.conformance.run.format import TraceVerdicts, Violation
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.run import Event, RunReader, run_format
+from kubeproof.conformance.run.run import Event, RunReader, make_run_format
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.impl.release import MIXED, Release
 
 
-def replayed(path: str, run: RunReader[Event], limits: Limits) -> ReplayDetails:
-    """Take the steps of a Run again, and return the details of the result. Raises Different and InvalidInput."""
+def replay_manifests(path: str, run: RunReader[Event], limits: Limits) -> ReplayDetails:
+    """Take the steps of a Run again, and return the details of the result. Raises ReplayMismatch and InvalidInput."""
     found, events = _reproduce_violation(path, run, limits)
     verdict = Evidence(None, None, f"{found.property}: {found.message}")
     return ReplayDetails(events=events, steps=len(found.steps), evidence=[*found.evidence, verdict], violations=[found])
@@ -31,23 +31,23 @@ def replayed(path: str, run: RunReader[Event], limits: Limits) -> ReplayDetails:
 
 def _reproduce_violation(path: str, run: RunReader[Event], limits: Limits) -> tuple[ManifestViolation, int]:
     """Return the violation at the end of a Run, and the number of its events."""
-    from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import incident
+    from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_incident
     from kubeproof.conformance.systems.kubernetes.manifests.incidents.runs import retrace
 
     counterexample, places, events = retrace(path, run, limits)
-    return incident(counterexample, places), events
+    return describe_incident(counterexample, places), events
 
 
-def _judge(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
+def _check(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
     """Check a Run by replaying it. One that cannot be reproduced is no record of a real cluster, and so is invalid."""
     run = RunReader[Event](path, Event, blocks)
     try:
         found, events = _reproduce_violation(path, run, limits)
-    except Different as different:
+    except ReplayMismatch as different:
         raise InvalidInput(path, different.line, f"the Run does not happen again: {different.problem}") from None
     violation = Violation(found.property, found.message, found.evidence)
     details = CheckDetails(violations=[found], release=Release.parse(run.header.options.get("release", MIXED)).label)
-    return Judged(events, {violation.property: Verdict.VIOLATED}, [violation], details=details)
+    return TraceVerdicts(events, {violation.property: Verdict.VIOLATED}, [violation], details=details)
 
 
-FORMATS = (run_format(SYSTEM, _judge),)
+FORMATS = (make_run_format(SYSTEM, _check),)

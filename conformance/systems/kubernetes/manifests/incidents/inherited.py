@@ -15,7 +15,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change, parse_event
@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.workers.executor import Executor
 
 REASON = "the deployed version has it, too"
@@ -93,7 +93,7 @@ class _Comparison:
         for workload in inventory.workloads:
             if workload.ref not in violation.workloads:
                 continue
-            claims = [ref_of(inventory.storage.claims[number].object) for number in claims_of(inventory, workload)]
+            claims = [make_ref(inventory.storage.claims[number].object) for number in list_claims(inventory, workload)]
             if any(removed.reference.target in claims for removed in missing):
                 return True
             if any(find_obstacles(missing, workload.ref.namespace, dict(inventory.samples[workload][-1].spec))):
@@ -127,12 +127,14 @@ def _describe_search(cluster: Cluster, counterexample: Counterexample) -> object
     """Return all that the search for a counterexample has read of a version."""
     inventory = cluster.inventory
     stages = parse_event(counterexample.event)
-    groups = [group for group in cluster.relations.groups(stages) if any(member.ref in counterexample.group for member in group)]
+    groups = [
+        group for group in cluster.relations.partition(stages) if any(member.ref in counterexample.group for member in group)
+    ]
     workloads = [workload for group in groups for workload in group]
-    group = cluster.relations.group(workloads, stages)
-    claims = [inventory.storage.claims[number].object for workload in workloads for number in claims_of(inventory, workload)]
-    refs = {*[workload.ref for workload in workloads], *map(ref_of, (*group.services, *group.budgets, *claims))}
-    own = {ref_of(value): value.get("spec") for value in inventory.objects if ref_of(value) in refs}
+    group = cluster.relations.build_group(workloads, stages)
+    claims = [inventory.storage.claims[number].object for workload in workloads for number in list_claims(inventory, workload)]
+    refs = {*[workload.ref for workload in workloads], *map(make_ref, (*group.services, *group.budgets, *claims))}
+    own = {make_ref(value): value.get("spec") for value in inventory.objects if make_ref(value) in refs}
     scaling = {workload.ref: (workload.limits, workload.reset, len(workload.pods)) for workload in workloads}
     annotations = {workload.ref: _get_own_annotations(workload.versions[0]) for workload in workloads}
     environment = _select_environment(inventory.objects, {workload.ref.namespace for workload in workloads})
@@ -147,7 +149,7 @@ def _select_environment(objects: Iterable[Json], namespaces: Collection[str]) ->
     """Return the objects that may matter to any pod of some namespaces, without the labels that charts change in each release."""
     selected = {}
     for value in objects:
-        ref = ref_of(value)
+        ref = make_ref(value)
         if ref.kind not in OF_GROUPS and ref.namespace in ("", *namespaces):
             selected[ref] = value if not ref.namespace else {name: part for name, part in value.items() if name != "metadata"}
     return selected

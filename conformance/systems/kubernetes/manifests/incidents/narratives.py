@@ -1,8 +1,8 @@
 """Describes a counterexample of `kubeproof manifests` in English, like an incident report.
 
-`incident` says where the pods are at first, gives a numbered sentence for each step, such as "kubectl drain evicts pod web-1
-from node-2", and ends with what is stuck and why. The steps of the installation are omitted unless the violation happens in
-them. Each step also carries the nodes and pods that it has changed, so that reports can draw the cluster.
+`describe_incident` says where the pods are at first, gives a numbered sentence for each step, such as "kubectl drain evicts
+pod web-1 from node-2", and ends with what is stuck and why. The steps of the installation are omitted unless the violation
+happens in them. Each step also carries the nodes and pods that it has changed, so that reports can draw the cluster.
 """
 
 from __future__ import annotations
@@ -15,7 +15,12 @@ from kubeproof.conformance.run.details.manifests import ClusterStep, ManifestVio
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Step, Write
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import controller_of, counted, listed, numbered
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    format_count,
+    join_with_and,
+    name_controller,
+    number_sentences,
+)
 
 INSTALL = "install"
 NAMES_SHOWN = 12
@@ -23,12 +28,12 @@ NAMES_SHOWN = 12
 ACTORS = {
     "drain": "kubectl drain",
     "kube-controller-manager": "the controller manager",
-    "deployment-controller": controller_of("Deployment"),
-    "replicaset-controller": controller_of("ReplicaSet"),
-    "statefulset-controller": controller_of("StatefulSet"),
-    "daemon-set-controller": controller_of("DaemonSet"),
-    "job-controller": controller_of("Job"),
-    "node-controller": controller_of("Node"),
+    "deployment-controller": name_controller("Deployment"),
+    "replicaset-controller": name_controller("ReplicaSet"),
+    "statefulset-controller": name_controller("StatefulSet"),
+    "daemon-set-controller": name_controller("DaemonSet"),
+    "job-controller": name_controller("Job"),
+    "node-controller": name_controller("Node"),
 }
 _STATES = {
     "start": ("starts", "start", "{node}, not ready yet"),
@@ -40,19 +45,19 @@ _STATES = {
 """What happens to a pod by itself: the verb for one pod and for several, and where."""
 
 
-def incident(counterexample: Counterexample, places: Sequence[Place]) -> ManifestViolation:
+def describe_incident(counterexample: Counterexample, places: Sequence[Place]) -> ManifestViolation:
     """Return a counterexample as it stands under `violations` in a result."""
     violation = counterexample.violation
-    start, steps = _after_installation(counterexample)
+    start, steps = _skip_installation(counterexample)
     placements = [start, *[step.placement for step in steps]]
-    texts = [*map(told, steps)]
-    first = _at_first(start, violation.workloads, is_at_minimum=counterexample.is_at_minimum)
-    last = [*ending(counterexample)]
-    story = [*filter(None, [first]), *numbered(texts), *last]
+    texts = [*map(narrate_step, steps)]
+    first = _describe_start(start, violation.workloads, is_at_minimum=counterexample.is_at_minimum)
+    last = [*describe_ending(counterexample)]
+    story = [*filter(None, [first]), *number_sentences(texts), *last]
     return ManifestViolation(
         property=violation.property,
         message=violation.message,
-        object=named(violation.subject) if violation.subject else None,
+        object=format_ref(violation.subject) if violation.subject else None,
         file=places[0].file if places else None,
         line=places[0].line if places else None,
         places=[*places],
@@ -66,36 +71,40 @@ def incident(counterexample: Counterexample, places: Sequence[Place]) -> Manifes
     )
 
 
-def named(ref: Ref) -> str:
+def format_ref(ref: Ref) -> str:
     """Return the kind and name of an object for a sentence."""
-    return sentences.named(ref.kind, ref.name, ref.namespace)
+    return sentences.format_object_name(ref.kind, ref.name, ref.namespace)
 
 
 def describe_step(sentence: str, before: Placement, after: Placement) -> ClusterStep:
     """Return a step with the nodes and pods that are new or different, by name. A pod that no longer exists is None."""
     nodes = {node.name: NodeState(node.zone, node.phase) for node in after.nodes if node not in before.nodes}
-    old = _pods(before)
-    new = _pods(after)
+    old = _index_pods(before)
+    new = _index_pods(after)
     return ClusterStep(sentence, nodes, {name: new.get(name) for name in old | new if old.get(name) != new.get(name)})
 
 
-def told(step: Step) -> str:
+def narrate_step(step: Step) -> str:
     """Return the sentence of a step, with all its writes."""
     actor = ACTORS.get(step.actor, f"the {step.actor.replace('-', ' ')}")
     clauses: list[str] = []
-    for is_action, group in groupby(step.writes, lambda write: _done(write) is not None):
+    for is_action, group in groupby(step.writes, lambda write: _describe_action(write) is not None):
         writes = [*group]
-        clauses += [sentences.sentence(actor, filter(None, map(_done, writes)))] if is_action else _happenings(writes)
-    return "; ".join(clauses) or sentences.sentence(actor, ())
+        clauses += (
+            [sentences.compose_sentence(actor, filter(None, map(_describe_action, writes)))]
+            if is_action
+            else _describe_happenings(writes)
+        )
+    return "; ".join(clauses) or sentences.compose_sentence(actor, ())
 
 
-def _done(write: Write) -> sentences.Clause | None:
+def _describe_action(write: Write) -> sentences.Clause | None:
     """Return the clause for a write that is told as the actor's action, or None for one that just happens to an object."""
-    target = _short(write.target)
+    target = _format_short(write.target)
     on_node = write.node and f"on {write.node}"
     remark = write.detail and f"({write.detail})"
     if write.after is not None:
-        created = f"with {counted(write.after, 'replica')}"
+        created = f"with {format_count(write.after, 'replica')}"
     else:
         created = f"for {write.node}" if write.node else ""
     forms = {
@@ -119,50 +128,50 @@ def _done(write: Write) -> sentences.Clause | None:
     return sentences.Clause(verb, f"{particle} {target}".strip(), detail.strip())
 
 
-def _happenings(writes: Sequence[Write]) -> Iterator[str]:
+def _describe_happenings(writes: Sequence[Write]) -> Iterator[str]:
     """Yield the clauses that have the written object as their subject, such as "pod web-1 becomes ready"."""
     for (verb, node), group in groupby(writes, lambda write: (write.verb, write.node if write.verb in _STATES else "")):
         alike = [*group]
         if verb in _STATES:
             one, several, where = _STATES[verb]
             names = [write.target.name for write in alike]
-            subject = f"pod {names[0]} {one}" if len(names) == 1 else f"pods {some(names)} {several}"
+            subject = f"pod {names[0]} {one}" if len(names) == 1 else f"pods {abbreviate_names(names)} {several}"
             yield subject + (f" on {where.format(node=node)}" if where and node else "")
         elif verb == "fail":
-            yield _failure(alike)
+            yield _describe_failure(alike)
         else:
-            yield from map(_happening, alike)
+            yield from map(_describe_happening, alike)
 
 
-def _happening(write: Write) -> str:
+def _describe_happening(write: Write) -> str:
     match write.verb:
         case "reject_eviction":
             return f"the eviction of {write.target.name} is rejected: {write.detail}"
         case "reject_create":
-            return f"a new pod of {_short(write.target)} is rejected: {write.detail}"
+            return f"a new pod of {_format_short(write.target)} is rejected: {write.detail}"
         case "reject_request":
             request, _, reason = write.detail.partition(": ")
-            return f"{request} of {_short(write.target)} is rejected: {reason}"
+            return f"{request} of {_format_short(write.target)} is rejected: {reason}"
         case "unready":
-            return f"{_short(write.target)} is no longer ready: {write.detail}"
+            return f"{_format_short(write.target)} is no longer ready: {write.detail}"
         case "provision":
             volume = write.detail if write.detail.startswith("the ") else f"a volume {write.detail}"
-            return f"{_short(write.target)} gets {volume}"
+            return f"{_format_short(write.target)} gets {volume}"
         case "take_over":
             return f"a new leader of {write.target.name} takes over"
         case "cordon" | "uncordon":
-            return f"{_short(write.target)} is {write.verb}ed"
-    return f"{_short(write.target)} is {write.verb}"
+            return f"{_format_short(write.target)} is {write.verb}ed"
+    return f"{_format_short(write.target)} is {write.verb}"
 
 
-def _failure(writes: Sequence[Write]) -> str:
+def _describe_failure(writes: Sequence[Write]) -> str:
     first, *others = [write.target for write in writes]
     if first.kind == "Component":
         return f"the leader of {first.name} fails ({writes[0].detail})"
-    return f"{_short(first)} fails" + (f": {some([node.name for node in others])}" if others else "")
+    return f"{_format_short(first)} fails" + (f": {abbreviate_names([node.name for node in others])}" if others else "")
 
 
-def _after_installation(counterexample: Counterexample) -> tuple[Placement, Sequence[Step]]:
+def _skip_installation(counterexample: Counterexample) -> tuple[Placement, Sequence[Step]]:
     """Return where the event starts, and its steps. The installation is told only if the violation happens in it."""
     steps = counterexample.steps
     count = next((at for at, step in enumerate(steps) if step.stage != INSTALL), len(steps))
@@ -171,7 +180,7 @@ def _after_installation(counterexample: Counterexample) -> tuple[Placement, Sequ
     return steps[count - 1].placement, steps[count:]
 
 
-def _at_first(start: Placement, workloads: Sequence[Ref], *, is_at_minimum: bool) -> str:
+def _describe_start(start: Placement, workloads: Sequence[Ref], *, is_at_minimum: bool) -> str:
     zones = {node.name: node.zone for node in start.nodes}
     pods = []
     for pod in sorted(start.pods, key=lambda pod: (len(pod.name), pod.name)):
@@ -184,16 +193,16 @@ def _at_first(start: Placement, workloads: Sequence[Ref], *, is_at_minimum: bool
             text += f" [{pod.phase}]"
         pods.append(text)
     when = "at first, at the autoscaler's minimum" if is_at_minimum else "at first"
-    return f"{when}: {some(pods)}" if pods else ""
+    return f"{when}: {abbreviate_names(pods)}" if pods else ""
 
 
-def ending(counterexample: Counterexample) -> Iterator[str]:
+def describe_ending(counterexample: Counterexample) -> Iterator[str]:
     """Yield what persists after the last step: a loop, rejected requests, and waiting pods with the scheduler's message."""
     steps = counterexample.steps
     last = steps[-1].placement if steps else counterexample.start
     if counterexample.loop is not None:
-        yield f"the last {counted(len(steps) - counterexample.loop, 'step')} can repeat forever"
-    yield from dict.fromkeys(map(_happening, counterexample.blocked))
+        yield f"the last {format_count(len(steps) - counterexample.loop, 'step')} can repeat forever"
+    yield from dict.fromkeys(map(_describe_happening, counterexample.blocked))
     workloads = counterexample.violation.workloads
     waiting: dict[str, list[str]] = {}
     for pod in last.pods:
@@ -202,26 +211,26 @@ def ending(counterexample: Counterexample) -> Iterator[str]:
         elif pod.message and (pod.workload in workloads or not workloads):
             waiting.setdefault(f"Pending: {pod.message}", []).append(pod.name)
     for message, names in waiting.items():
-        subject = f"pod {names[0]} is" if len(names) == 1 else f"pods {some(names)} are"
+        subject = f"pod {names[0]} is" if len(names) == 1 else f"pods {abbreviate_names(names)} are"
         yield f"{subject} {message}"
 
 
-def _pods(placement: Placement) -> dict[str, PodState]:
+def _index_pods(placement: Placement) -> dict[str, PodState]:
     pods = {}
     for pod in placement.pods:
-        name = sentences.named("Pod", pod.name, pod.workload.namespace).removeprefix("pod ")
-        pods[name] = PodState(named(pod.workload), pod.node, pod.phase, pod.revision, pod.message)
+        name = sentences.format_object_name("Pod", pod.name, pod.workload.namespace).removeprefix("pod ")
+        pods[name] = PodState(format_ref(pod.workload), pod.node, pod.phase, pod.revision, pod.message)
     return pods
 
 
-def _short(ref: Ref) -> str:
+def _format_short(ref: Ref) -> str:
     """Return an object without its namespace, which the head of a report has. The name of a node or zone says enough."""
     if ref.kind in ("Node", "Zone"):
         return ref.name if ref.kind.lower() in ref.name else f"{ref.kind.lower()} {ref.name}"
-    return sentences.named(ref.kind, ref.name)
+    return sentences.format_object_name(ref.kind, ref.name)
 
 
-def some(names: Sequence[str]) -> str:
+def abbreviate_names(names: Sequence[str]) -> str:
     """Return an enumeration of names, or of the first of many."""
     others = len(names) - NAMES_SHOWN
-    return listed([*names[:NAMES_SHOWN], counted(others, "other")] if others > 1 else names)
+    return join_with_and([*names[:NAMES_SHOWN], format_count(others, "other")] if others > 1 else names)

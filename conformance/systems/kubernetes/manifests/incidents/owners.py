@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, R
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import describe_unexplored
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, named
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.impl.apiserver.patches.merge import merged
 
 VERBATIM = ("assumptions_made", "counterexample")
@@ -45,8 +45,8 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
     names = {}
     for stand_in in stand_ins:
         for namespace in ("", stand_in.ref.namespace):
-            own = named(stand_in.ref.kind, stand_in.ref.name, namespace)
-            owner = named(stand_in.owner.kind, stand_in.owner.name, namespace)
+            own = format_object_name(stand_in.ref.kind, stand_in.ref.name, namespace)
+            owner = format_object_name(stand_in.owner.kind, stand_in.owner.name, namespace)
             names[own] = owner if stand_in.ref.kind in (*ROLLING, AUTOSCALER) else f"{own} of {owner}"
     pattern = re.compile(rf"\b(?:{'|'.join(map(re.escape, names))})(?![\w/-]|\.\w)")
 
@@ -72,7 +72,7 @@ def _translate_fixes(violation: ManifestViolation, stand_ins: Sequence[StandIn])
     owners = {
         stand_in.owner
         for stand_in in stand_ins
-        if named(stand_in.ref.kind, stand_in.ref.name, stand_in.ref.namespace) in concerned
+        if format_object_name(stand_in.ref.kind, stand_in.ref.name, stand_in.ref.namespace) in concerned
     }
     for stand_in in stand_ins:
         if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation.property)):
@@ -117,7 +117,7 @@ def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Sugg
         documents.append(f"{text.splitlines()[0]}\n{yaml.safe_dump(owner_patch, sort_keys=False)}")
     if not fields:
         return suggestion
-    return structs.replace(suggestion, what=f"{suggestion.what} ({listed(fields)})", patch="---\n".join(documents))
+    return structs.replace(suggestion, what=f"{suggestion.what} ({join_with_and(fields)})", patch="---\n".join(documents))
 
 
 def _list_changes(patch: Any, keys: list[str]) -> Iterator[tuple[list[str], Any]]:

@@ -23,25 +23,29 @@ from kubeproof.conformance.run.details.manifests import (
     RenderedChart,
     collect_suggestions,
 )
-from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import REASON, find_inherited
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import incident, named, some
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
+    abbreviate_names,
+    describe_incident,
+    format_ref,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.properties import AT_REST
+from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.executor import Executor, InProcess
 
 KIND = "manifests"
@@ -80,9 +84,9 @@ def check_manifests(
     basis = ManifestsDetails(
         release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
-        notes=[*inputs.notes, *_remarks(dict.fromkeys([*notes, *exploration.notes]))],
+        notes=[*inputs.notes, *_format_notes(dict.fromkeys([*notes, *exploration.notes]))],
         assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
-        not_modelled=[*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
+        not_modelled=[*dict.fromkeys([*inputs.not_modelled, *_format_notes(exploration.not_modelled), *omitted])],
     )
     compared = [outcome for outcome in outcomes if only_new or not (events or applies_change(outcome.event))]
     counterexamples = [example for outcome in compared for example in outcome.counterexamples]
@@ -97,7 +101,7 @@ def check_manifests(
         Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest else None,
     )
     restricted = [restrict(outcome, inputs.left_out, inputs.stand_ins, inputs.accepted) for outcome in outcomes]
-    return [name_owners(reporter.result(outcome, basis), inputs.stand_ins) for outcome in restricted]
+    return [name_owners(reporter.build_result(outcome, basis), inputs.stand_ins) for outcome in restricted]
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,15 +115,15 @@ class _Reporter:
     out: str | None
     adviser: Adviser | None
 
-    def result(self, outcome: Outcome, basis: ManifestsDetails) -> Result:
+    def build_result(self, outcome: Outcome, basis: ManifestsDetails) -> Result:
         """Return the result of one event. `basis` has the fields that are the same for all events."""
         started = time.perf_counter()
-        reasons = [(example, self._reason_to_accept(example)) for example in outcome.counterexamples]
-        accepted = [self._accepted(example.violation, reason) for example, reason in reasons if reason is not None]
+        reasons = [(example, self._find_acceptance_reason(example)) for example in outcome.counterexamples]
+        accepted = [self._report_accepted(example.violation, reason) for example, reason in reasons if reason is not None]
         remaining = [example for example, reason in reasons if reason is None]
-        violations = [self._violation(example, number) for number, example in enumerate(remaining, 1)]
-        properties, not_judged = _verdicts(outcome, violations, accepted)
-        verdict, message = _summary(outcome, properties, violations, accepted)
+        violations = [self._report_violation(example, number) for number, example in enumerate(remaining, 1)]
+        properties, not_judged = _settle_verdicts(outcome, violations, accepted)
+        verdict, message = _summarize(outcome, properties, violations, accepted)
         details = basis | EvidenceDetails(properties=properties, not_judged=not_judged, line=None, evidence=[])
         details.event = outcome.event
         details.distinct = outcome.states
@@ -137,52 +141,52 @@ class _Reporter:
         seconds = outcome.seconds + time.perf_counter() - started
         return Result(self.subject, KIND, verdict, violated, message, seconds, details)
 
-    def _reason_to_accept(self, counterexample: Counterexample) -> str | None:
+    def _find_acceptance_reason(self, counterexample: Counterexample) -> str | None:
         violation = counterexample.violation
-        reason = self.inputs.reason_to_accept(violation.property, counterexample.event, _concerned(violation))
+        reason = self.inputs.find_acceptance_reason(violation.property, counterexample.event, _list_concerned(violation))
         if reason is None and counterexample.identity in self.inherited:
             return REASON
         return reason
 
-    def _accepted(self, violation: Violation, reason: str) -> AcceptedViolation:
-        subject = named(violation.subject) if violation.subject else None
+    def _report_accepted(self, violation: Violation, reason: str) -> AcceptedViolation:
+        subject = format_ref(violation.subject) if violation.subject else None
         return AcceptedViolation(violation.property, subject, violation.message, reason)
 
-    def _violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
-        places = self._places(counterexample.violation)
+    def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
+        places = self._locate(counterexample.violation)
         run = None
         if self.out is not None and number <= RUNS_MAX:
-            run = str(Path(self.out, self._file_name(counterexample)))
-            with replacing(run) as file:
+            run = str(Path(self.out, self._name_run_file(counterexample)))
+            with write_atomically(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
                 runs.write(file, source, problem, counterexample, places)
-        advice = self.adviser.suggest(counterexample, self._where) if self.adviser else Advice([])
+        advice = self.adviser.suggest(counterexample, self._format_location) if self.adviser else Advice([])
         if is_installed_at_minimum(self.problem, counterexample.event, counterexample.violation.workloads):
             counterexample = replace(counterexample, is_at_minimum=True)
-        violation = incident(counterexample, places)
+        violation = describe_incident(counterexample, places)
         violation.counterexample = run
         violation.suggestions = advice.suggestions
         violation.suggestions_complete = advice.suggestions_complete
         violation.why_no_suggestion = advice.why_no_suggestion
         return violation
 
-    def _file_name(self, counterexample: Counterexample) -> str:
+    def _name_run_file(self, counterexample: Counterexample) -> str:
         """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""
         violation = counterexample.violation
         words = f"{counterexample.event}-{violation.property}-{violation.subject.name if violation.subject else 'invariant'}"
         digest = crc32(repr((self.subject, words, violation.subject)).encode())
         return f"{re.sub(r'[^A-Za-z0-9_+-]', '-', words)[:100]}-{digest:08x}.ndjson"
 
-    def _places(self, violation: Violation) -> list[Place]:
+    def _locate(self, violation: Violation) -> list[Place]:
         """Return where the workloads, and the guarantee that they break, are written."""
-        origins = [(ref, self.inputs.origins[ref]) for ref in _concerned(violation) if ref in self.inputs.origins]
-        places = [Place(named(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
+        origins = [(ref, self.inputs.origins[ref]) for ref in _list_concerned(violation) if ref in self.inputs.origins]
+        places = [Place(format_ref(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
         own = [invariant for invariant in self.problem.invariants if invariant.name == violation.property]
         return places + [Place(f"invariant {invariant.name}", invariant.file, invariant.line) for invariant in own]
 
-    def _where(self, ref: Ref) -> str:
-        return str(self.inputs.origins.get(ref) or named(ref))
+    def _format_location(self, ref: Ref) -> str:
+        return str(self.inputs.origins.get(ref) or format_ref(ref))
 
 
 def _list_notes(outcome: Outcome, problem: Problem) -> list[Note]:
@@ -190,11 +194,11 @@ def _list_notes(outcome: Outcome, problem: Problem) -> list[Note]:
     return [*[Note(loss.subject, f"{loss.subject} {loss.reason}") for loss in losses], *outcome.notes]
 
 
-def _concerned(violation: Violation) -> list[Ref]:
+def _list_concerned(violation: Violation) -> list[Ref]:
     return [*dict.fromkeys([*violation.workloads, *filter(None, [violation.subject])])]
 
 
-def _verdicts(
+def _settle_verdicts(
     outcome: Outcome, violations: list[ManifestViolation], accepted: list[AcceptedViolation]
 ) -> tuple[dict[str, Verdict], dict[str, str]]:
     """Return the verdicts of the properties, and the reasons of those without one. What is excused never `holds`."""
@@ -209,7 +213,7 @@ def _verdicts(
             del properties[loss.property]
             not_judged[loss.property] = "it fails only by the losses in the notes, which --strict makes violations"
     if outcome.is_blocked:
-        for name in AT_REST:
+        for name in OF_CONVERGED_STATES:
             if properties.get(name) is Verdict.HOLDS:
                 del properties[name]
                 not_judged[name] = "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
@@ -217,25 +221,25 @@ def _verdicts(
     return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
 
 
-def _summary(
+def _summarize(
     outcome: Outcome, properties: dict[str, Verdict], violations: list[ManifestViolation], accepted: list[AcceptedViolation]
 ) -> tuple[Verdict, str]:
     if violations:
-        more = f" (and {counted(len(violations) - 1, 'other violation')})" if len(violations) > 1 else ""
+        more = f" (and {format_count(len(violations) - 1, 'other violation')})" if len(violations) > 1 else ""
         return Verdict.VIOLATED, violations[0].message + more
     if outcome.reasons or Verdict.UNKNOWN in properties.values() or not properties:
         return Verdict.UNKNOWN, "; ".join(outcome.reasons) or "no property was checked"
-    known = f"; {counted(len(accepted), 'violation')} accepted" if accepted else ""
-    return Verdict.HOLDS, f"{listed(properties)} {'holds' if len(properties) == 1 else 'hold'}{known}"
+    known = f"; {format_count(len(accepted), 'violation')} accepted" if accepted else ""
+    return Verdict.HOLDS, f"{join_with_and(properties)} {'holds' if len(properties) == 1 else 'hold'}{known}"
 
 
-def _remarks(notes: Iterable[Note]) -> list[str]:
+def _format_notes(notes: Iterable[Note]) -> list[str]:
     """Return notes as texts. Those that say the same of several objects become one."""
     alike: dict[str, list[Note]] = {}
     for note in notes:
         alike.setdefault(note.text.removeprefix(str(note.subject)), []).append(note)
     texts = []
     for first, *rest in alike.values():
-        others = [named(note.subject) for note in rest if note.subject]
-        texts.append(first.text + (f" (likewise {some(others)})" if others else ""))
+        others = [format_ref(note.subject) for note in rest if note.subject]
+        texts.append(first.text + (f" (likewise {abbreviate_names(others)})" if others else ""))
     return texts

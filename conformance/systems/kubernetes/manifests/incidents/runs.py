@@ -17,19 +17,24 @@ import msgspec
 from msgspec import Struct, structs
 
 from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.difference import Different
+from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_step, ending, named, told
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
+    describe_ending,
+    describe_step,
+    format_ref,
+    narrate_step,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.release import MIXED, Release
 
 OBJECT = "object"
@@ -113,58 +118,58 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
     )
     concealer = Concealer(lambda field: any(invariant.may_read(*field) for invariant in problem.invariants))
     objects = [
-        Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: named(ref_of(value))})
+        Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
         for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects))
         for value in values
     ]
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
-    write_run(file, header, [*objects, *_events(counterexample)])
+    write_run(file, header, [*objects, *_generate_events(counterexample)])
 
 
 def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
-    """Take the steps of a Run again. Raises Different if one is impossible or has another effect, and InvalidInput."""
-    options = _converted(path, 1, run.header.options, _Options, "options")
+    """Take the steps of a Run again. Raises ReplayMismatch if one is impossible or has another effect, and InvalidInput."""
+    options = _convert(path, 1, run.header.options, _Options, "options")
     objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: []}
     recorded: list[tuple[int, Event]] = []
     for line, event in run.numbered():
         limits.check()
         if event.action in objects and not recorded:
-            _converted(path, line, event.args, _ObjectArguments, "args")
+            _convert(path, line, event.args, _ObjectArguments, "args")
             objects[event.action].append((event.args or {})["object"])
         else:
             recorded.append((line, event))
     if not recorded or not objects[OBJECT]:
         raise InvalidInput(path, 1, "expected objects and steps after the header")
     steps = [
-        (line, _converted(path, line, event.args, _StepArguments, "args").key) for line, event in recorded if event.action == STEP
+        (line, _convert(path, line, event.args, _StepArguments, "args").key) for line, event in recorded if event.action == STEP
     ]
-    known = {ref_of(value) for values in objects.values() for value in values}
+    known = {make_ref(value) for values in objects.values() for value in values}
     if not options.group or not known.issuperset(options.group):
         raise InvalidInput(path, 1, "options: group: expected workloads that are among the objects of the Run")
     last = recorded[-1][0]
     try:
-        problem = _problem(options, objects[OBJECT], objects[OLD_OBJECT])
+        problem = _rebuild_problem(options, objects[OBJECT], objects[OLD_OBJECT])
         found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject, limits)
     except Diverged as diverged:
         line, key = steps[diverged.index] if steps else (last, "")
-        raise Different(line, "args.key", key, "no such step in this state") from None
+        raise ReplayMismatch(line, "args.key", key, "no such step in this state") from None
     except InvalidInput as error:
         raise InvalidInput(path, None, str(error)) from error
     if found is None:
-        raise Different(last, "property", f"a violation of {options.property} after the last step", "none")
-    for numbered, actual in zip_longest(recorded, _events(found)):
+        raise ReplayMismatch(last, "property", f"a violation of {options.property} after the last step", "none")
+    for numbered, actual in zip_longest(recorded, _generate_events(found)):
         line, expected = numbered or (last + 1, None)
-        if _structure(expected) != _structure(actual):
-            raise Different.of(line, _structure(expected), _structure(actual))
+        if _strip_sentence(expected) != _strip_sentence(actual):
+            raise ReplayMismatch.of(line, _strip_sentence(expected), _strip_sentence(actual))
     places = tuple(Place(*structs.astuple(place)) for place in options.places)
     return Retraced(found, places, len(recorded) + sum(map(len, objects.values())))
 
 
-def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
+def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
     invariants = [
         Invariant(stored.name, stored.expression, stored.when == "eventually", "options") for stored in options.invariants
     ]
-    resolved = tuple(invariant.resolved(READABLE) for invariant in invariants)
+    resolved = tuple(invariant.resolve(READABLE) for invariant in invariants)
     # Every violation is one of the strict problem, too.
     return Problem(
         tuple(objects),
@@ -178,45 +183,50 @@ def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem
     )
 
 
-def _events(counterexample: Counterexample) -> Iterator[Event]:
+def _generate_events(counterexample: Counterexample) -> Iterator[Event]:
     """Yield the start, the steps and the violation. A state has the nodes and pods that have changed."""
     before = counterexample.start
     first = {SENTENCE: f"{len(before.nodes)} nodes, {len(before.pods)} pods"}
-    yield Event(action=START, actor="input", args=first, state=_state(Placement((), ()), before))
+    yield Event(action=START, actor="input", args=first, state=_encode_changes(Placement((), ()), before))
     for step in counterexample.steps:
-        arguments: Json = {"stage": step.stage, "key": step.key, "writes": [*map(_write, step.writes)], SENTENCE: told(step)}
-        yield Event(action=STEP, actor=step.actor, args=arguments, state=_state(before, step.placement))
+        arguments: Json = {
+            "stage": step.stage,
+            "key": step.key,
+            "writes": [*map(_encode_write, step.writes)],
+            SENTENCE: narrate_step(step),
+        }
+        yield Event(action=STEP, actor=step.actor, args=arguments, state=_encode_changes(before, step.placement))
         before = step.placement
     violation = counterexample.violation
-    text = "; ".join([f"{violation.property}: {violation.message}", *ending(counterexample)])
-    blocked = [*map(_write, counterexample.blocked)]
+    text = "; ".join([f"{violation.property}: {violation.message}", *describe_ending(counterexample)])
+    blocked = [*map(_encode_write, counterexample.blocked)]
     arguments = {"property": violation.property, "steps": len(counterexample.steps), "blocked": blocked, SENTENCE: text}
     yield Event(action=VIOLATION, actor="kubeproof", args=arguments)
 
 
-def _write(write: Write) -> Json:
+def _encode_write(write: Write) -> Json:
     fields = {"verb": write.verb, "object": [*write.target], "node": write.node, "before": write.before, "after": write.after}
     return {name: value for name, value in fields.items() if value not in ("", None)}
 
 
-def _state(before: Placement, after: Placement) -> Json:
-    def unworded(placement: Placement) -> Placement:
+def _encode_changes(before: Placement, after: Placement) -> Json:
+    def strip_messages(placement: Placement) -> Placement:
         return placement._replace(pods=tuple(pod._replace(message="") for pod in placement.pods))
 
-    step = describe_step("", unworded(before), unworded(after))
+    step = describe_step("", strip_messages(before), strip_messages(after))
     nodes = {name: {"zone": node.zone, "phase": node.phase} for name, node in step.nodes.items()}
     pods = {name: pod and {"node": pod.node, "phase": pod.phase, "revision": pod.revision} for name, pod in step.pods.items()}
     return {"nodes": nodes, "pods": pods}
 
 
-def _structure(event: Event | None) -> Event | None:
+def _strip_sentence(event: Event | None) -> Event | None:
     if event is None:
         return None
     return msgspec.structs.replace(event, args={name: value for name, value in (event.args or {}).items() if name != SENTENCE})
 
 
-def _converted(path: str, line: int, value: object, type_: type[T], field: str) -> T:
+def _convert(path: str, line: int, value: object, type_: type[T], field: str) -> T:
     try:
         return msgspec.convert(value, type_)
     except msgspec.ValidationError as error:
-        raise InvalidInput(path, line, f"{field}: {explained(str(error), type_)}") from error
+        raise InvalidInput(path, line, f"{field}: {explain_validation_error(str(error), type_)}") from error

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 
@@ -23,7 +23,7 @@ def find_selected(budget: Ref, objects: Mapping[Ref, Json]) -> dict[Ref, Labels]
     for ref, value in objects.items():
         if ref.namespace != budget.namespace or value["metadata"].get("ownerReferences"):
             continue
-        template = template_of(value)
+        template = find_pod_template(value)
         if template and selector.matches(labels := template.get("metadata", {}).get("labels", {})):
             selected[ref] = labels
     return selected

@@ -27,9 +27,9 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.change_remedies import advise_on_change
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import job_remedies
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending, named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import propose_dependency_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import propose_job_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_ending, format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import (
     Changes,
     changes_only_containers,
@@ -37,14 +37,14 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import
     derive_patch,
     describe_unexplored,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, remedies
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import traffic_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, propose_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import propose_traffic_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import Executor
 
 SUGGESTIONS_MAX = 2
@@ -89,7 +89,7 @@ class Adviser:
         self._problem = problem
         self._limits = limits
         self._executor = executor
-        self._objects = {ref_of(value): value for value in problem.objects}
+        self._objects = {make_ref(value): value for value in problem.objects}
         self._asked = {outcome.event: outcome for outcome in outcomes}
         # A user who checks only drains must still learn that a change would block the next rollout.
         self._events = tuple(dict.fromkeys([*self._asked, *DEFAULT_EVENTS]))
@@ -103,8 +103,8 @@ class Adviser:
         found: list[Suggestion] = []
         failures: list[str] = []
         try:
-            for chosen in self._working(counterexample, failures):
-                found.append(self._described(counterexample, chosen, place_of))
+            for chosen in self._search_combinations(counterexample, failures):
+                found.append(self._build_suggestion(counterexample, chosen, place_of))
                 # The user of a chart needs a change that its values can make, so an alternative is worth more.
                 lacks_values = self._finder is not None and not found[-1].values
                 enough = STATES_MAX // 2 if lacks_values else ALTERNATIVES_STATES_MAX
@@ -124,25 +124,25 @@ class Adviser:
         if self._problem.strict:
             for loss in self._asked[counterexample.event].losses:
                 if (loss.property, loss.subject) == (violation.property, violation.subject):
-                    return f"{named(loss.subject)} {loss.reason}"
+                    return f"{format_ref(loss.subject)} {loss.reason}"
         if failures:
-            return f"of {counted(len(failures), 'change')} explored, none is enough; {failures[0]}"
-        cause = next(ending(counterexample), violation.message)
+            return f"of {format_count(len(failures), 'change')} explored, none is enough; {failures[0]}"
+        cause = next(describe_ending(counterexample), violation.message)
         return f"no change of replicas, budgets, strategy, spread, priority or capacity bears on the cause: {cause}"
 
-    def _working(self, counterexample: Counterexample, failures: list[str]) -> Iterator[tuple[Remedy, ...]]:
+    def _search_combinations(self, counterexample: Counterexample, failures: list[str]) -> Iterator[tuple[Remedy, ...]]:
         """Yield combinations of remedies that work, the cheapest first. What is wrong with the others is added to `failures`."""
         queue: list[tuple[float, int, tuple[Remedy, ...]]] = []
         order = count()
-        tried = {_key({})}
+        tried = {_make_key({})}
 
         def extend(chosen: tuple[Remedy, ...], cause: Counterexample) -> None:
-            objects = self._with(_changes(chosen))
-            for remedy in _remedies(cause, objects):
+            objects = self._apply(_merge_changes(chosen))
+            for remedy in _propose(cause, objects):
                 longer = (*chosen, remedy)
-                if (key := _key(_changes(longer))) not in tried:
+                if (key := _make_key(_merge_changes(longer))) not in tried:
                     tried.add(key)
-                    heappush(queue, (sum(map(_cost, longer)), next(order), longer))
+                    heappush(queue, (sum(map(_rank, longer)), next(order), longer))
 
         extend((), counterexample)
         longest = REMEDIES_MAX
@@ -151,13 +151,13 @@ class Adviser:
                 return
             chosen = heappop(queue)[2]
             # A last remedy without objects only carries a drawback (`harm` below). Its combination has been explored already.
-            verdict = not chosen[-1].objects or self._verdict(counterexample, _changes(chosen), is_likely=not attempt)
+            verdict = not chosen[-1].objects or self._verify(counterexample, _merge_changes(chosen), is_likely=not attempt)
             if verdict is not True:
-                failures.append(f'with "{chosen[-1].what}", {_tell_failure(verdict)}')
+                failures.append(f'with "{chosen[-1].what}", {_describe_failure(verdict)}')
             if isinstance(verdict, Counterexample) and verdict.event not in self._asked:
                 # It holds in all that the user checks, so it is offered after the others, with what it costs.
                 harm = Remedy("", {}, f"in the event {verdict.event}, {verdict.violation.message}")
-                heappush(queue, (sum(map(_cost, chosen)) + 1.25, next(order), (*chosen, harm)))
+                heappush(queue, (sum(map(_rank, chosen)) + 1.25, next(order), (*chosen, harm)))
             if verdict is True:
                 yield chosen
                 # Once something works, only alternatives that are as small are worth their time.
@@ -166,57 +166,63 @@ class Adviser:
             elif verdict and len(chosen) < longest:
                 extend(chosen, verdict)
 
-    def _verdict(self, counterexample: Counterexample, changes: Changes, *, is_likely: bool) -> Counterexample | bool:
+    def _verify(self, counterexample: Counterexample, changes: Changes, *, is_likely: bool) -> Counterexample | bool:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
-        group = _affected(counterexample, changes)
-        target = _identity(counterexample)
+        group = _find_affected(counterexample, changes)
+        target = _identify(counterexample)
         others = [event for event in self._events if event != counterexample.event]
         for event in (counterexample.event, *others):
             try:
                 # Events share the work of one exploration, but an unlikely change must first pass its own event.
-                after = self._outcome(changes, group, event, others if is_likely or event in others else ())
+                after = self._explore_changed(changes, group, event, others if is_likely or event in others else ())
             except InvalidInput:  # the API server rejects the change
                 return False
             if event == counterexample.event and _is_excused(counterexample, self._asked[event], after):
                 return False
             if not after.counterexamples and Verdict.UNKNOWN not in after.properties.values():
-                if event == counterexample.event and not _is_mended(counterexample, after, changes):
+                if event == counterexample.event and not _is_fixed(counterexample, after, changes):
                     return False
                 continue
-            before = self._asked.get(event) or self._outcome({}, group, event)
-            tolerated = {*map(_identity, before.counterexamples)} - {target}
-            if new := next((found for found in after.counterexamples if _identity(found) not in tolerated), None):
+            before = self._asked.get(event) or self._explore_changed({}, group, event)
+            tolerated = {*map(_identify, before.counterexamples)} - {target}
+            if new := next((found for found in after.counterexamples if _identify(found) not in tolerated), None):
                 return new
             is_open = Verdict.UNKNOWN in after.properties.values() or bool(after.reasons)
             if is_open and (event == counterexample.event or not before.reasons):
                 return False
         return True
 
-    def _outcome(self, changes: Changes, group: tuple[Ref, ...], event: str, soon: Sequence[str] = ()) -> Outcome:
+    def _explore_changed(self, changes: Changes, group: tuple[Ref, ...], event: str, soon: Sequence[str] = ()) -> Outcome:
         """Return the memoized outcome of an event after some changes. An exploration also covers the events needed `soon`."""
-        key = _key(changes)
+        key = _make_key(changes)
         if (key, group, event) not in self._outcomes:
             self._limits.check()
             if self._states >= STATES_MAX:
                 raise LimitReached(f"{STATES_MAX} states")
             events = [name for name in dict.fromkeys([event, *soon]) if (key, group, name) not in self._outcomes]
-            problem = replace(self._problem, objects=tuple(self._with(changes).values()))
+            problem = replace(self._problem, objects=tuple(self._apply(changes).values()))
             for outcome in explore(problem, events, self._limits, executor=self._executor, only=group, effort=EFFORT).outcomes:
                 self._outcomes[key, group, outcome.event] = outcome
                 self._states += outcome.states
             self._states += STATES_PER_OBJECT * len(problem.objects)
         return self._outcomes[key, group, event]
 
-    def _with(self, changes: Changes) -> dict[Ref, Json]:
+    def _apply(self, changes: Changes) -> dict[Ref, Json]:
         return {ref: value for ref, value in {**self._objects, **changes}.items() if value is not None}
 
-    def _described(self, counterexample: Counterexample, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]) -> Suggestion:
+    def _build_suggestion(
+        self, counterexample: Counterexample, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]
+    ) -> Suggestion:
         """Return a suggestion as it stands in a result. `patch` is YAML: a document for each changed or new object."""
         drawbacks = [*dict.fromkeys(remedy.drawback for remedy in chosen if remedy.drawback)]
-        changes = _changes(chosen)
-        documents = [*self._documents(changes, place_of)]
+        changes = _merge_changes(chosen)
+        documents = [*self._format_patches(changes, place_of)]
         events = self._events if chosen[-1].objects else self._asked
-        finished = [event for event in events if not self._outcome(changes, _affected(counterexample, changes), event).reasons]
+        finished = [
+            event
+            for event in events
+            if not self._explore_changed(changes, _find_affected(counterexample, changes), event).reasons
+        ]
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
         whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
         return Suggestion(
@@ -238,13 +244,13 @@ class Adviser:
             # A key may reach other workloads, too. Only a new budget may have another name than was planned.
             if len(rendered) > len(changes) or any(ref not in changes and ref.kind != BUDGET for ref in rendered):
                 counterexample = replace(counterexample, group=())
-            verdict = self._verdict(counterexample, rendered, is_likely=True)
+            verdict = self._verify(counterexample, rendered, is_likely=True)
             is_elsewhere = isinstance(verdict, Counterexample) and verdict.event not in self._asked
             if verdict is True or (is_elsewhere and not is_harmless):
                 return yaml.safe_dump(json.loads(json.dumps(values)), sort_keys=False)
         return None
 
-    def _documents(self, changes: Changes, place_of: Callable[[Ref], str]) -> Iterator[str]:
+    def _format_patches(self, changes: Changes, place_of: Callable[[Ref], str]) -> Iterator[str]:
         for ref, new in changes.items():
             old = self._objects.get(ref)
             if ref.kind == "Node":  # no manifest makes a machine
@@ -268,27 +274,27 @@ class Adviser:
             yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
 
 
-def _remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
+def _propose(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
     if counterexample.violation.property in HAZARDS:
-        yield from traffic_remedies(counterexample, objects)
+        yield from propose_traffic_remedies(counterexample, objects)
         return
-    yield from job_remedies(counterexample, objects)
-    yield from dependency_remedies(counterexample, objects)
-    yield from remedies(counterexample, objects)
+    yield from propose_job_remedies(counterexample, objects)
+    yield from propose_dependency_remedies(counterexample, objects)
+    yield from propose_remedies(counterexample, objects)
 
 
-def _tell_failure(verdict: Counterexample | bool) -> str:
+def _describe_failure(verdict: Counterexample | bool) -> str:
     if isinstance(verdict, Counterexample):
         return f"{verdict.violation.message} in the event {verdict.event}"
     return "the property is not shown to hold"
 
 
-def _affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ...]:
+def _find_affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ...]:
     """Return the workloads to explore again. An empty tuple stands for all, which an object without a namespace may affect."""
     return counterexample.group if all(ref.namespace for ref in changes) else ()
 
 
-def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Changes) -> bool:
+def _is_fixed(counterexample: Counterexample, outcome: Outcome, changes: Changes) -> bool:
     """Whether the property really holds now, rather than no longer being checked, as when no pod gets ready any more.
 
     It may drop out if a spread constraint has become a preference, or if the pods no longer wait for others.
@@ -306,11 +312,11 @@ def _is_excused(counterexample: Counterexample, before: Outcome, after: Outcome)
     return (violation.property, violation.subject) in new
 
 
-def _identity(counterexample: Counterexample) -> tuple[str, str, Ref | None]:
+def _identify(counterexample: Counterexample) -> tuple[str, str, Ref | None]:
     return counterexample.event, counterexample.violation.property, counterexample.violation.subject
 
 
-def _cost(remedy: Remedy) -> float:
+def _rank(remedy: Remedy) -> float:
     """Return the cost of a remedy. Editing a manifest is cheaper than adding a node, and both beat weakening a guarantee."""
     if remedy.drawback:
         return 2.5
@@ -318,9 +324,9 @@ def _cost(remedy: Remedy) -> float:
     return 1.5 if adds_node else 1.0
 
 
-def _changes(chosen: Sequence[Remedy]) -> dict[Ref, Json | None]:
+def _merge_changes(chosen: Sequence[Remedy]) -> dict[Ref, Json | None]:
     return {ref: value for remedy in chosen for ref, value in remedy.objects.items()}
 
 
-def _key(changes: Changes) -> str:
+def _make_key(changes: Changes) -> str:
     return json.dumps(sorted(changes.items(), key=lambda change: change[0]), sort_keys=True)

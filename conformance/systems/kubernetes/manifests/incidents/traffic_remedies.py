@@ -9,28 +9,33 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import DECLARING
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
-from kubeproof.conformance.systems.kubernetes.manifests.traffic import JOB_BEHIND_SERVICE, NO_PROBE, find_serving, hazards_of
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import (
+    JOB_BEHIND_SERVICE,
+    NO_PROBE,
+    find_pod_hazards,
+    find_serving,
+)
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.patches.merge import merged
 
 SLEEP_S = 5
 """The time that proxies usually need to remove an endpoint. It counts against the pod's grace period."""
 
 
-def traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
+def propose_traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
     """Yield changes that remove a hazard for the first Service that has it."""
     hazard = counterexample.violation.property
     ref = counterexample.violation.workloads[0]
-    template = template_of(objects[ref]) or {}
+    template = find_pod_template(objects[ref]) or {}
     services = [value for value in objects.values() if value["kind"] == "Service"]
-    for service in find_selecting(services, ref.namespace, _labels(objects[ref])):
-        if hazard not in hazards_of(ref.kind, template["spec"], service):
+    for service in find_selecting(services, ref.namespace, _get_pod_labels(objects[ref])):
+        if hazard not in find_pod_hazards(ref.kind, template["spec"], service):
             continue
         if hazard == JOB_BEHIND_SERVICE:
             yield from _separate(objects, ref, service)
@@ -40,18 +45,18 @@ def traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]
 
 
 def _add_handler(workload: Json, hazard: str, ports: Mapping[str, int | str | None]) -> Iterator[Remedy]:
-    ref = ref_of(workload)
+    ref = make_ref(workload)
     pod = workload["spec"]["template"]["spec"]
     name, port = next(iter(ports.items()))
     change: Json
     if hazard == NO_PROBE:
         if port is None:  # The kubelet cannot probe UDP or SCTP.
             return
-        what = f"give the container {name} of {named(ref)} a readiness probe on its port {port}"
+        what = f"give the container {name} of {format_ref(ref)} a readiness probe on its port {port}"
         change = {"readinessProbe": {"tcpSocket": {"port": port}}}
     else:
         seconds = max(1, min(SLEEP_S, pod.get("terminationGracePeriodSeconds", SLEEP_S)))
-        what = f"give the container {name} of {named(ref)} a preStop hook that sleeps for {seconds} s"
+        what = f"give the container {name} of {format_ref(ref)} a preStop hook that sleeps for {seconds} s"
         change = {"lifecycle": {"preStop": {"sleep": {"seconds": seconds}}}}
     field = "containers" if any(container["name"] == name for container in pod["containers"]) else "initContainers"
     containers = [merged(container, change) if container["name"] == name else container for container in pod[field]]
@@ -60,27 +65,27 @@ def _add_handler(workload: Json, hazard: str, ports: Mapping[str, int | str | No
 
 def _separate(objects: Mapping[Ref, Json], job: Ref, service: Json) -> Iterator[Remedy]:
     """Yield a change that takes a Job's pods out of a Service: a narrower selector if possible, or else a new label for them."""
-    ref = ref_of(service)
-    job_labels = _labels(objects[job])
+    ref = make_ref(service)
+    job_labels = _get_pod_labels(objects[job])
     serving = [
-        _labels(value)
+        _get_pod_labels(value)
         for other, value in objects.items()
-        if other.kind in DECLARING and find_selecting([service], other.namespace, _labels(value))
+        if other.kind in DECLARING and find_selecting([service], other.namespace, _get_pod_labels(value))
     ]
     if serving:
         for key, text in serving[0].items():
             if job_labels.get(key) != text and all(labels.get(key) == text for labels in serving):
                 narrower = merged(service, {"spec": {"selector": {key: text}}})
-                yield Remedy(f"add {key}: {text} to the selector of {named(ref)}", {ref: narrower})
+                yield Remedy(f"add {key}: {text} to the selector of {format_ref(ref)}", {ref: narrower})
                 return
     key, text = next(iter(service["spec"]["selector"].items()))
     label = f"{text[:59]}-job".lstrip("-")
     change: Json = {"spec": {"template": {"metadata": {"labels": {key: label}}}}}
     if job.kind == "CronJob":
         change = {"spec": {"jobTemplate": change}}
-    yield Remedy(f"label the pods of {named(job)} with {key}: {label}", {job: merged(objects[job], change)})
+    yield Remedy(f"label the pods of {format_ref(job)} with {key}: {label}", {job: merged(objects[job], change)})
 
 
-def _labels(workload: Json) -> Json:
-    labels: Json = ((template_of(workload) or {}).get("metadata") or {}).get("labels") or {}
+def _get_pod_labels(workload: Json) -> Json:
+    labels: Json = ((find_pod_template(workload) or {}).get("metadata") or {}).get("labels") or {}
     return labels

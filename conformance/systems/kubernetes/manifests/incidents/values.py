@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.values import Key, read_key
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, contains, derive_patch, overlay
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.selectors import find_selected
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 GUESSES_MAX = 4
 """So many keys are tried for one field."""
@@ -49,7 +49,7 @@ class ValuesFinder:
 
     def __init__(self, chart: Path, objects: Sequence[Json], render: Callable[[Json], Sequence[Json]]) -> None:
         self._chart = chart
-        self._objects = {ref_of(value): value for value in objects}
+        self._objects = {make_ref(value): value for value in objects}
         self._render = render
         self._renderings: dict[str, Objects | None] = {}
 
@@ -87,7 +87,7 @@ class ValuesFinder:
         key = json.dumps(values, sort_keys=True)
         if key not in self._renderings and len(self._renderings) < RENDERINGS_MAX:
             try:
-                self._renderings[key] = {ref_of(rendered): rendered for rendered in self._render(values)}
+                self._renderings[key] = {make_ref(rendered): rendered for rendered in self._render(values)}
             except InvalidInput:  # The chart or the API server rejects the guess.
                 self._renderings[key] = None
         return self._renderings.get(key)

@@ -18,7 +18,7 @@ from functools import cached_property
 from math import ceil
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, INSTALLED
 from kubeproof.conformance.systems.kubernetes.manifests.losses import count_survivors, find_tied_claims
@@ -37,10 +37,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     UNREACHABLE,
     PodChange,
     Promise,
-    in_phase,
+    change_phase,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.rollout import Rollout
 from kubeproof.impl.scheduler.framework import ObjectInfo
@@ -56,7 +56,7 @@ PINS = {"node": HOSTNAME, "zone": ZONE}
 
 def find_bounds(scope: Scope, effort: Effort) -> Bounds | None:
     """Return the bounds of a group, or None if the arguments do not apply to it."""
-    if not scope.traits.is_uniform or scope.group.workloads[0].replicas(scope.stages) < REPLICAS_MIN:
+    if not scope.traits.is_uniform or scope.group.workloads[0].count_replicas(scope.stages) < REPLICAS_MIN:
         return None
     world = World(scope, effort, "merged")
     old = create_generation(world, INSTALLED)
@@ -70,7 +70,7 @@ def find_bounds(scope: Scope, effort: Effort) -> Bounds | None:
 
 def _are_alike(world: World, old: Generation, new: Generation) -> bool:
     """Return whether all pods are created, become ready, and are equal to Services, budgets and the scheduler's filters."""
-    templates = [world.templates.of(pod) for pod in {*old.state.waiting, *new.state.waiting}]
+    templates = [world.templates.get(pod) for pod in {*old.state.waiting, *new.state.waiting}]
     if any(template.final != AVAILABLE or not {*template.former_services} <= {*template.services} for template in templates):
         return False
     if len({(template.services, template.budgets) for template in templates}) > 1:
@@ -96,7 +96,7 @@ class Bounds:
         self._old = old
         self._new = new
         self._replicas = len(old.pods)
-        self._template = world.templates.of(old.state.waiting[0])
+        self._template = world.templates.get(old.state.waiting[0])
         self._workload = new.workload
         self._nodes = [ObjectInfo(node) for node in world.inventory.nodes]
         self._installation = Installation(world.scope, world.effort, self._replicas)
@@ -105,10 +105,10 @@ class Bounds:
         self._event = world.scope.stages[-1].name
         if self._event == "rollout" and not self._replaces_pods():
             self._event = "install"
-        claims = [world.inventory.storage.claims[number] for number in claims_of(world.inventory, world.group.workloads[0])]
+        claims = [world.inventory.storage.claims[number] for number in list_claims(world.inventory, world.group.workloads[0])]
         self._pins = {PINS[claim.reach] for claim in claims if claim.reach in PINS}
-        changes = [PodChange(None, NOWHERE, pod, 0, in_phase(pod, AVAILABLE)) for pod in old.state.waiting]
-        statuses = world.budgets.statuses(world.hosts.changed(old.state, changes))
+        changes = [PodChange(None, NOWHERE, pod, 0, change_phase(pod, AVAILABLE)) for pod in old.state.waiting]
+        statuses = world.budgets.compute_statuses(world.hosts.apply(old.state, changes))
         self._budgets = {number: statuses[number] for number in self._template.budgets}
         """The statuses after the installation."""
 
@@ -142,12 +142,12 @@ class Bounds:
         group = self._world.group
         ref = group.workloads[0].ref
         if self.promise.services and self._may_lose(self._replicas - 1):
-            yield from [("available", ref_of(group.services[number])) for number in self.promise.services]
+            yield from [("available", make_ref(group.services[number])) for number in self.promise.services]
         is_strict = self._world.inventory.problem.strict
         floors = {} if is_strict else dict(self.promise.floors)
         for number, required in self.promise.budgets:
             if self._may_lose(self._replicas - floors.get(number, required)):
-                yield "budget_kept", ref_of(group.budgets[number])
+                yield "budget_kept", make_ref(group.budgets[number])
         if not self._is_replaced or (is_strict and find_tied_claims(self._world.scope, group.workloads[0])):
             yield "pods_placed", ref
             if self._event == "rollout":
@@ -161,7 +161,7 @@ class Bounds:
 
     def _replaces_pods(self) -> bool:
         is_on_delete = self._workload["spec"].get("updateStrategy", {}).get("type") == "OnDelete"
-        is_changed = self._world.templates.of(self._new.state.waiting[0]).source != self._template.source
+        is_changed = self._world.templates.get(self._new.state.waiting[0]).source != self._template.source
         return is_changed and not is_on_delete and self._update_limits.get("partition", 0) < self._replicas
 
     @property
@@ -304,7 +304,7 @@ class Bounds:
         usable = nodes & self._new.usable
         capacity = self._world.scope.capacity
         most = 1 if self._world.traits.keeps_pods_apart else self._replicas + 1
-        return sum(most if capacity.is_ample else min(most, capacity.slots(name)) for name in usable)
+        return sum(most if capacity.is_ample else min(most, capacity.count_slots(name)) for name in usable)
 
     # ---- how the pods are spread
 

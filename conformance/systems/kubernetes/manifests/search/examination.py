@@ -20,24 +20,24 @@ from time import process_time
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import REPLICAS_MAX
-from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import build_counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.losses import list_losses
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Loss
-from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, applicable
+from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, list_applicable
 from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import find_bounds
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding, Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Promise
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
-GLANCE = 100_000
+FIRST_EFFORT = 100_000
 """The effort of a first search, after which random walks get their turn."""
-MERGED_MIN = 4 * GLANCE
+MERGED_MIN = 4 * FIRST_EFFORT
 """The least effort that a merged search gets."""
-DIRECTED_MIN = 20 * GLANCE
+DIRECTED_MIN = 20 * FIRST_EFFORT
 """The least effort that directed walks get. It is enough for 100 pods."""
 
 
@@ -71,9 +71,9 @@ def examine(
     """Examine a group, with `units` of effort for each search. With `services`, check only whether these stay available."""
     for workload in scope.group.workloads:
         if workload.is_too_large(scope.stages):
-            checked = frozenset(applicable(scope))
+            checked = frozenset(list_applicable(scope))
             return Examination(checked, unfinished=checked, limit=f"{workload.ref} has more than {REPLICAS_MAX:,} pods")
-    return _Examiner(scope, units, limits, reductions, services).examined(event)
+    return _Examiner(scope, units, limits, reductions, services).examine(event)
 
 
 class _Examiner:
@@ -99,7 +99,7 @@ class _Examiner:
         """Whether the suspects are likely to fail, in a world that is too large to search."""
         self._doubts = Doubts()
 
-    def examined(self, event: str) -> Examination:
+    def examine(self, event: str) -> Examination:
         limit = ""
         try:
             self._search()
@@ -112,7 +112,7 @@ class _Examiner:
         for finding in filter(self._is_reported, paths):
             assert self._real is not None
             try:
-                counterexamples.append(counterexample(self._real, event, finding, paths[finding]))
+                counterexamples.append(build_counterexample(self._real, event, finding, paths[finding]))
             except LimitReached:
                 limit = limit or "a limit was reached while a counterexample was written"
                 unreported.add(finding[0])
@@ -122,7 +122,7 @@ class _Examiner:
             for name, subject in search.findings.paths
             if name == SINGLE_REPLICA and subject
         }
-        checked = self._checked(outages)
+        checked = self._list_checked(outages)
         doubts = self._doubts
         if self._suspects is None:
             undecided = checked
@@ -170,15 +170,15 @@ class _Examiner:
         self._walks_first = self._suspects is not None
         if self._suspects is None and self._reductions.merging and self._scope.traits.can_merge:
             with suppress(NeedsNodes):
-                self._narrow(self._searched("merged"))
+                self._narrow(self._search_in_mode("merged"))
         if self._suspects is not None and not self._suspects:
             return
         has_rivals = self._scope.capacity.has_rivals
-        search = self._searched("widened" if has_rivals else "alone")
+        search = self._search_in_mode("widened" if has_rivals else "alone")
         self._doubts = search.world.crowding.doubts
         self._narrow(search)
         if self._doubts.is_crowded and (self._suspects is None or self._suspects):
-            self._searched("alone")
+            self._search_in_mode("alone")
 
     def _narrow(self, search: Search) -> None:
         if search.findings.is_complete:
@@ -189,12 +189,12 @@ class _Examiner:
         self._suspects = [*filter(self._is_reported, findings)]
         self._promises = promises
         group = self._scope.group
-        for number, service in enumerate(map(ref_of, group.services)):
+        for number, service in enumerate(map(make_ref, group.services)):
             is_promised = all(number in promise.services for promise in promises)
             if service in group.shared and is_promised and ("available", service) not in findings:
                 self._kept.add(service)
 
-    def _searched(self, mode: Mode) -> Search:
+    def _search_in_mode(self, mode: Mode) -> Search:
         """Search the group in one mode. Start again with twice the depth whenever that turns out to be too small."""
         while True:
             self._effort.allow(inf)
@@ -214,33 +214,33 @@ class _Examiner:
         if mode == "merged":  # It is far cheaper than the others, and mostly makes them needless.
             with suppress(Exhausted):
                 self._effort.allow(max(self._units, MERGED_MIN))
-                search.breadth_first(None)
+                search.search_breadth_first(None)
             return
         if self._walks_first:
             with suppress(Exhausted):
                 self._effort.allow(max(self._units, DIRECTED_MIN))
                 search.walk_directed(self._suspects)
-        for units in sorted({min(GLANCE, self._units), self._units}):
+        for units in sorted({min(FIRST_EFFORT, self._units), self._units}):
             with suppress(Exhausted):
                 self._effort.allow(units)
-                search.breadth_first(self._suspects)
+                search.search_breadth_first(self._suspects)
             with suppress(Exhausted):
-                self._effort.allow(max(units // 8, min(GLANCE, units)))
+                self._effort.allow(max(units // 8, min(FIRST_EFFORT, units)))
                 search.walk(self._suspects)
 
-    def _checked(self, outages: Collection[Ref]) -> frozenset[str]:
+    def _list_checked(self, outages: Collection[Ref]) -> frozenset[str]:
         """Return the properties that could have failed.
 
         Those of Services and budgets count only if one was healthy at the start, or if the search did not get far enough to
         tell.
         """
-        checked = {*applicable(self._scope)}
+        checked = {*list_applicable(self._scope)}
         if self._focus:
             checked &= {"available"}
         if self._promises is not None:
             group = self._scope.group
-            promised = {ref_of(group.services[number]) for promise in self._promises for number in promise.services}
-            singles = {ref_of(group.services[number]) for promise in self._promises for number in promise.single_services}
+            promised = {make_ref(group.services[number]) for promise in self._promises for number in promise.services}
+            singles = {make_ref(group.services[number]) for promise in self._promises for number in promise.single_services}
             if promised <= group.shared - self._kept and singles <= {*outages}:
                 checked.discard("available")
             if not any(promise.budgets or promise.carried_budgets for promise in self._promises):

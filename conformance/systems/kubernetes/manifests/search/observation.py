@@ -1,6 +1,6 @@
 """Expands a compact search state into Kubernetes objects, so that users' CEL invariants can be evaluated on it.
 
-A state stores pods as numbers, and normally has no statuses. When an invariant reads `pods` or `deployments`, `objects_of`
+A state stores pods as numbers, and normally has no statuses. When an invariant reads `pods` or `deployments`, `build_objects`
 rebuilds these objects: pods with their nodes, nodes with their taints, and workloads and budgets with the status that their
 controller would compute.
 """
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, budget_status_json
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, encode_budget_status
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOWHERE, UNREACHABLE, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
@@ -20,60 +20,60 @@ COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
 """The API omits these if they are 0, which would make every invariant ask whether they are there."""
 
 
-def objects_of(world: World, reconciling: Reconciling, state: State, resource: str) -> list[Json]:
+def build_objects(world: World, reconciling: Reconciling, state: State, resource: str) -> list[Json]:
     """Return the objects of a resource in a state. Those that no step changes are as in the input."""
     if resource == "pods":
-        return [*_pods(world, state)]
+        return [*_build_pods(world, state)]
     if resource == "nodes":
-        return [_node(world, state, node) for node in range(len(state.nodes))]
+        return [_build_node(world, state, node) for node in range(len(state.nodes))]
     if resource == "poddisruptionbudgets":
         uids = [budget["metadata"]["uid"] for budget in world.group.budgets]
-        statuses = dict(zip(uids, world.budgets.statuses(state), strict=True))
+        statuses = dict(zip(uids, world.budgets.compute_statuses(state), strict=True))
         budgets = []
         for budget in world.inventory.budgets:
             uid = budget["metadata"]["uid"]
-            budgets.append(budget | {"status": budget_status_json(statuses[uid])} if uid in statuses else budget)
+            budgets.append(budget | {"status": encode_budget_status(statuses[uid])} if uid in statuses else budget)
         return budgets
     if resource == "persistentvolumeclaims":
         return [claim.object for claim in world.inventory.storage.claims if not claim.rejection]
     if resource in OF_WORKLOADS:
-        pods = reconciling.by_workload(world.hosts.pods(state))
-        found = [value for number, own in enumerate(pods) for value in _of_workload(world, reconciling, state, number, own)]
+        pods = reconciling.group_by_workload(world.hosts.list_pods(state))
+        found = [value for number, own in enumerate(pods) for value in _build_workload(world, reconciling, state, number, own)]
         return [value for value in found if RESOURCES[value["kind"]].plural == resource]
     return [value for value in world.inventory.objects if RESOURCES[value["kind"]].plural == resource]
 
 
-def _pods(world: World, state: State) -> Iterator[Json]:
-    for index, (pod, slot) in enumerate(world.hosts.pods(state)):
+def _build_pods(world: World, state: State) -> Iterator[Json]:
+    for index, (pod, slot) in enumerate(world.hosts.list_pods(state)):
         value = world.templates.object(pod, "" if slot == NOWHERE else world.topology.names[slot], index)
-        name = world.templates.of(pod).name or f"{value['metadata'].get('generateName', '')}{index}"
+        name = world.templates.get(pod).name or f"{value['metadata'].get('generateName', '')}{index}"
         yield value | {"metadata": value["metadata"] | {"name": name}}
 
 
-def _node(world: World, state: State, node: int) -> Json:
-    phase = world.hosts.phase(state, node)
+def _build_node(world: World, state: State, node: int) -> Json:
+    phase = world.hosts.get_phase(state, node)
     ready = {"type": "Ready", "status": "Unknown" if phase == UNREACHABLE else "True"}
     given = world.topology.nodes[node]
     return given | {"spec": world.topology.infos[node, phase].spec, "status": given["status"] | {"conditions": [ready]}}
 
 
-def _of_workload(world: World, reconciling: Reconciling, state: State, number: int, pods: Pods) -> Iterator[Json]:
+def _build_workload(world: World, reconciling: Reconciling, state: State, number: int, pods: Pods) -> Iterator[Json]:
     objects = state.workloads[number]
     workload = world.group.workloads[number]
     if not objects:
         return
     values = [world.controllers.objects[index] for index in objects]
     if workload.ref.kind == "Deployment":
-        counts = reconciling.counts(state, number, pods)
-        status = reconciling.deployment_plan(number, objects, counts, [pod for pod, _ in pods]).status
+        counts = reconciling.count_replicas(state, number, pods)
+        status = reconciling.plan_deployment(number, objects, counts, [pod for pod, _ in pods]).status
         for value, (replicas, available) in zip(values[1:], counts, strict=True):
-            yield _whole(world, value, {"replicas": replicas, "availableReplicas": available})
+            yield _complete(world, value, {"replicas": replicas, "availableReplicas": available})
     else:
         status = reconciling.plan(state, number, pods).status
-    yield _whole(world, values[0], status) | {"metadata": workload.versions[-1]["metadata"]}
+    yield _complete(world, values[0], status) | {"metadata": workload.versions[-1]["metadata"]}
 
 
-def _whole(world: World, value: Json, status: Json) -> Json:
+def _complete(world: World, value: Json, status: Json) -> Json:
     """Return a workload with its full pod template and a status."""
-    spec = value["spec"] | {"template": world.templates.unabridged(value["spec"]["template"])}
+    spec = value["spec"] | {"template": world.templates.expand(value["spec"]["template"])}
     return value | {"spec": spec, "status": dict.fromkeys(COUNTS if "replicas" in spec else (), 0) | status}

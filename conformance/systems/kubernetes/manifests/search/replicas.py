@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import INSTALLED, Version
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOWHERE, State
-from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import outlook, scheduler_moves
+from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import compute_outlook, generate_scheduler_moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -48,22 +48,22 @@ def create_generation(world: World, version: Version) -> Generation | None:
     state = _create_pods(world, version)
     if not state.waiting:
         return None
-    found, _ = outlook(world, state, NOWHERE, state.waiting[0])
+    found, _ = compute_outlook(world, state, NOWHERE, state.waiting[0])
     usable = frozenset([name for block, _ in found.bindings for name in world.topology.members[block]])
-    workload = world.controllers.objects[world.controllers.applied(0, (), version)[0]]
-    return Generation(workload, state, [world.scheduling.pod_info(pod) for pod in state.waiting], usable)
+    workload = world.controllers.objects[world.controllers.apply_version(0, (), version)[0]]
+    return Generation(workload, state, [world.scheduling.get_pod_info(pod) for pod in state.waiting], usable)
 
 
 def _create_pods(world: World, version: Version) -> State:
     """Run the controllers, without a scheduler, until they have created all pods of a version."""
-    objects = world.controllers.applied(0, (), version)
+    objects = world.controllers.apply_version(0, (), version)
     if world.group.workloads[0].ref.kind == "StatefulSet":
-        objects = (world.controllers.with_spec(objects[0], podManagementPolicy="Parallel"),)
+        objects = (world.controllers.patch_spec(objects[0], podManagementPolicy="Parallel"),)
     state = State((0,) * len(world.topology.nodes), (), (objects,), ((),) * len(world.topology.zones))
     reconciling = Reconciling(world)
     while True:
-        reconciles = reconciling.reconciles(state, world.hosts.pods(state))
-        move = next((move for reconcile in reconciles for move in reconciling.moves(state, reconcile)), None)
+        reconciles = reconciling.generate_reconciles(state, world.hosts.list_pods(state))
+        move = next((move for reconcile in reconciles for move in reconciling.generate_moves(state, reconcile)), None)
         if move is None:
             return state
         state = move.state
@@ -122,13 +122,13 @@ class Installation:
                 return True
             if not state.waiting or is_settled(counts):
                 continue
-            nodes = world.topology.distinct(state._replace(nodes=counts))
-            moves = [*scheduler_moves(world, state, NOWHERE, state.waiting[0], nodes)]
+            nodes = world.topology.list_representatives(state._replace(nodes=counts))
+            moves = [*generate_scheduler_moves(world, state, NOWHERE, state.waiting[0], nodes)]
             if not moves:
                 return True
             for move in reversed(moves):  # The first node is tried first, so that it fills up.
                 unnamed = move.state._replace(nodes=self._count(move.state), zones=((),) * len(state.zones))
-                key = world.topology.canonical(unnamed).nodes
+                key = world.topology.canonicalize(unnamed).nodes
                 if key not in visited:
                     visited.add(key)
                     stack.append(move.state)

@@ -17,18 +17,18 @@ from random import Random
 
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
-from kubeproof.conformance.systems.kubernetes.manifests.properties import Judge
-from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import Erratic, Walker, list_directed
+from kubeproof.conformance.systems.kubernetes.manifests.properties import PropertyChecker
+from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import RandomWalker, Walker, list_directed
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.moves import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import first_state
+from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import build_initial_state
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 Finding = tuple[str, Ref | None]
 """A property, and the object for which it fails."""
-RESTLESS: Finding = "comes_to_rest", None
+LIVELOCK: Finding = "comes_to_rest", None
 Path = list[list[State | Move]]
 """For each stage its first state, followed by the canonical states of a search or by the moves of a walk."""
 WALK_STEPS = 40
@@ -58,7 +58,7 @@ class _Graph:
     at_rest: list[int] = field(default_factory=list)
     expanded: int = 0
 
-    def number(self, state: State, parent: int) -> int:
+    def intern(self, state: State, parent: int) -> int:
         """Return the number of a state, and add the state if it is new."""
         number = self.numbers.setdefault(state, len(self.states))
         if number == len(self.states):
@@ -66,7 +66,7 @@ class _Graph:
             self.parents.append(parent)
         return number
 
-    def first_restless(self) -> int | None:
+    def find_livelock(self) -> int | None:
         """Return the first state that can reach neither a converged state nor an unexpanded one, by backward reachability."""
         predecessors: list[list[int]] = [[] for _ in self.states]
         for source, target in zip(self.sources, self.targets, strict=True):
@@ -87,27 +87,27 @@ class Search:
         self.world = world
         self.stages = world.scope.stages
         self.reconciling = Reconciling(world)
-        self.judge = Judge(world, self.reconciling)
+        self.judge = PropertyChecker(world, self.reconciling)
         self.moves = [Moves(world, self.reconciling, stage) for stage in self.stages]
         self.findings = Findings()
-        self.first, self.first_pods = first_state(world)
+        self.first, self.first_pods = build_initial_state(world)
         self._graphs = [_Graph()]
-        self._graphs[0].number(world.topology.canonical(self.first), -1)
+        self._graphs[0].intern(world.topology.canonicalize(self.first), -1)
         self._random = Random(world.inventory.problem.seed)
         self._directed = list_directed(world)
 
-    def violations(self, stage: int, state: State, *, is_at_rest: bool) -> Sequence[Violation]:
+    def find_violations(self, stage: int, state: State, *, is_at_rest: bool) -> Sequence[Violation]:
         """Return the violations in a state. Those during the installation count only if that is the whole event."""
-        always = self.judge.always(state) if stage else ()
+        always = self.judge.check_always(state) if stage else ()
         if is_at_rest and (stage or len(self.stages) == 1):
-            return [*always, *self.judge.at_rest(state, self.stages[stage])]
+            return [*always, *self.judge.check_converged(state, self.stages[stage])]
         return always
 
     def has_found(self, wanted: Collection[Finding] | None) -> bool:
         """Whether nothing is left to look for. If `wanted` is None, that takes a complete search."""
         return self.findings.is_complete or (wanted is not None and all(finding in self.findings.paths for finding in wanted))
 
-    def breadth_first(self, wanted: Collection[Finding] | None) -> None:
+    def search_breadth_first(self, wanted: Collection[Finding] | None) -> None:
         """Continue the breadth-first search until it is complete, or has found all that is `wanted`. Raises Exhausted."""
         while not self.has_found(wanted):
             stage = len(self._graphs) - 1
@@ -115,11 +115,11 @@ class Search:
             try:
                 self._expand(stage, graph, wanted)
             except Exhausted:
-                self._find_restless(graph)
+                self._record_livelock(graph)
                 raise
             if graph.expanded == len(graph.states):
-                self._find_restless(graph)
-                self._begin_next(graph)
+                self._record_livelock(graph)
+                self._add_next_stage(graph)
 
     def walk_directed(self, wanted: Collection[Finding] | None) -> None:
         """Take the directed walks that have not been taken, until all is found. Raises Exhausted."""
@@ -131,19 +131,21 @@ class Search:
         """Take directed walks, then random ones, until all is found. Raises Exhausted."""
         self.walk_directed(wanted)
         while not self.has_found(wanted):
-            self._walk(Erratic(self.world, self._random), wanted)
+            self._walk(RandomWalker(self.world, self._random), wanted)
 
     def _walk(self, walker: Walker, wanted: Collection[Finding] | None) -> int:
         """Walk through all stages, and return the number of steps."""
         state = self.first
         path: Path = []
         for stage, moves in enumerate(self.moves):
-            state = self._begun(state, stage) if stage else state
+            state = self._start_stage(state, stage) if stage else state
             path.append([state])
             for _ in range(WALK_STEPS * (self.world.terminating_max + len(state.nodes))):
-                move = walker.choose(moves.sources(state))
-                has_converged = move is None or not (move.is_certain or any(other.is_certain for other in moves.necessary(state)))
-                self._note(self.violations(stage, state, is_at_rest=has_converged), path)
+                move = walker.choose(moves.list_sources(state))
+                has_converged = move is None or not (
+                    move.is_certain or any(other.is_certain for other in moves.list_necessary(state))
+                )
+                self._note(self.find_violations(stage, state, is_at_rest=has_converged), path)
                 if self.has_found(wanted):
                     return sum(map(len, path))
                 if move is None:
@@ -162,8 +164,8 @@ class Search:
                 self.findings.paths[violation.property, violation.subject] = [[*states] for states in path]
 
     def _expand(self, stage: int, graph: _Graph, wanted: Collection[Finding] | None) -> None:
-        necessary = self.moves[stage].necessary
-        canonical = self.world.topology.canonical
+        necessary = self.moves[stage].list_necessary
+        canonical = self.world.topology.canonicalize
         paths = self.findings.paths
         while graph.expanded < len(graph.states):
             number = graph.expanded
@@ -171,40 +173,40 @@ class Search:
             moves = necessary(state)
             # Pods of other groups might prevent an uncertain move, so the cluster may also stay as it is.
             has_converged = not any(move.is_certain for move in moves)
-            violations = self.violations(stage, state, is_at_rest=has_converged)
+            violations = self.find_violations(stage, state, is_at_rest=has_converged)
             new = [violation for violation in violations if (violation.property, violation.subject) not in paths]
             for move in moves:
                 graph.sources.append(number)
-                graph.targets.append(graph.number(canonical(move.state), number))
+                graph.targets.append(graph.intern(canonical(move.state), number))
             if has_converged:
                 graph.at_rest.append(number)
             graph.expanded += 1
             self.findings.states += 1
             if new:
-                self._note(new, self._path(number))
+                self._note(new, self._trace_back(number))
                 if self.has_found(wanted):
                     return
 
-    def _find_restless(self, graph: _Graph) -> None:
+    def _record_livelock(self, graph: _Graph) -> None:
         """Record a livelock of a stage. One in the installation counts for every event, since none could start."""
-        if RESTLESS not in self.findings.paths and (number := graph.first_restless()) is not None:
-            self.findings.paths[RESTLESS] = self._path(number)
+        if LIVELOCK not in self.findings.paths and (number := graph.find_livelock()) is not None:
+            self.findings.paths[LIVELOCK] = self._trace_back(number)
 
-    def _begin_next(self, before: _Graph) -> None:
+    def _add_next_stage(self, before: _Graph) -> None:
         if len(self._graphs) == len(self.stages):
             self.findings.is_complete = True
             return
         graph = _Graph()
         for number in before.at_rest:
-            graph.number(self._begun(before.states[number], len(self._graphs)), ~number)
+            graph.intern(self._start_stage(before.states[number], len(self._graphs)), ~number)
         self._graphs.append(graph)
 
-    def _begun(self, state: State, stage: int) -> State:
-        first = self.judge.begin(state, self.stages[stage])
+    def _start_stage(self, state: State, stage: int) -> State:
+        first = self.judge.start_stage(state, self.stages[stage])
         self.findings.promises.add(first.promise)
         return first
 
-    def _path(self, number: int) -> Path:
+    def _trace_back(self, number: int) -> Path:
         path: Path = []
         for graph in reversed(self._graphs):
             path.insert(0, [])

@@ -1,8 +1,8 @@
 """Strategies for single walks through a state space that is too large for `kubeproof manifests` to search.
 
 A `Walker` picks one move in each state. Uniform random choices almost never hit the bad cases, which need, say, all pods on one
-node and every replacement slow. So `Directed` and `Halfway` build such worst cases on purpose, and `Erratic` makes random kinds
-of actors slow or fast for a whole walk. A walk can find a violation, but never proves that there is none.
+node and every replacement slow. So `Directed` and `Halfway` build such worst cases on purpose, and `RandomWalker` makes
+random kinds of actors slow or fast for a whole walk. A walk can find a violation, but never proves that there is none.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ HASTY = ("event", "nodes", CONTROLLERS, "terminating", "scheduler", "running")
 """Pods are removed as early as they can be, and replaced as late."""
 PATIENT = ("scheduler", "running", "terminating", "event", CONTROLLERS, "nodes")
 """Each pod is replaced before the next one is removed."""
-GOES_ON = 10
+CONTINUE_WEIGHT = 10
 """How much more likely a random walk is to upgrade another node than to end the upgrade."""
 WAYS_MAX = 50
 """A random walk chooses among the first so many ways of a controller to break a tie."""
@@ -103,7 +103,7 @@ class Halfway:
     def _measure_distance(self, move: Move) -> int:
         """Return how far the disrupted node is from the next one in turn."""
         hosts = self._world.hosts
-        disrupted = [node for node in range(len(move.state.nodes)) if hosts.phase(move.state, node) != UP]
+        disrupted = [node for node in range(len(move.state.nodes)) if hosts.get_phase(move.state, node) != UP]
         return abs(min(disrupted, default=0) - self._disruptions)
 
 
@@ -121,7 +121,7 @@ def list_directed(world: World) -> list[Callable[[], Walker]]:
     return [partial(Directed, world, HASTY), partial(Directed, world, PATIENT), partial(Halfway, world)]
 
 
-class Erratic:
+class RandomWalker:
     """Chooses at random, with a speed for each kind of actor.
 
     Most failures need some actors to be slow throughout, which a fair choice at each step hardly ever gives.
@@ -143,5 +143,5 @@ class Erratic:
             if moves := [*islice(source, WAYS_MAX if kind.endswith("-controller") else None)]:
                 self._effort.spend(len(moves))
                 most = max(len(move.state.agenda) for move in moves)
-                return random.choices(moves, [GOES_ON if len(move.state.agenda) == most else 1 for move in moves])[0]
+                return random.choices(moves, [CONTINUE_WEIGHT if len(move.state.agenda) == most else 1 for move in moves])[0]
         return None

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import Move, PodCh
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 
-OF_PODS = {
+POD_REQUESTS = {
     "bind": webhooks.BIND_POD,
     "evict": webhooks.EVICT_POD,
     "delete": webhooks.DELETE_POD,
@@ -25,7 +25,7 @@ OF_PODS = {
     "ready": webhooks.REPORT_POD,
     "complete": webhooks.REPORT_POD,
 }
-OF_REPLICA_SETS = {"create": webhooks.CREATE_SET, "scale": webhooks.UPDATE_SET, "update": webhooks.UPDATE_SET}
+REPLICA_SET_REQUESTS = {"create": webhooks.CREATE_SET, "scale": webhooks.UPDATE_SET, "update": webhooks.UPDATE_SET}
 
 
 def admit(world: World, state: State, moves: Iterable[Move]) -> Iterator[Move]:
@@ -35,24 +35,24 @@ def admit(world: World, state: State, moves: Iterable[Move]) -> Iterator[Move]:
 
 def find_rejected(world: World, state: State, move: Move) -> Write | None:
     """Return the first request of a move that a webhook rejects."""
-    for operation, subject in _requests(world, move):
+    for operation, subject in _list_requests(world, move):
         if rejection := world.gates.find_rejection(state, operation, subject):
             ref = world.group.workloads[subject.workload if isinstance(subject, Template) else subject].ref
             return Write("reject_request", ref, detail=f"{operation.words}: {rejection}")
     return None
 
 
-def _requests(world: World, move: Move) -> Iterator[tuple[webhooks.Operation, Template | int]]:
+def _list_requests(world: World, move: Move) -> Iterator[tuple[webhooks.Operation, Template | int]]:
     """Yield the requests behind a move, each with the template of its pod or the number of its workload."""
     for change in move.changes:
         if isinstance(change, PodChange):
-            if change.verb in OF_PODS:
-                yield OF_PODS[change.verb], world.templates.of(change.before)
+            if change.verb in POD_REQUESTS:
+                yield POD_REQUESTS[change.verb], world.templates.get(change.before)
             continue
         kind, namespace, name = change.target
-        writes_replica_set = kind == "ReplicaSet" and change.verb in OF_REPLICA_SETS
+        writes_replica_set = kind == "ReplicaSet" and change.verb in REPLICA_SET_REQUESTS
         for number, workload in enumerate(world.group.workloads):
             if change.verb == "apply" and workload.ref == change.target:
                 yield webhooks.APPLY, number
             elif writes_replica_set and workload.ref == ("Deployment", namespace, name.rpartition("-")[0]):
-                yield OF_REPLICA_SETS[change.verb], number
+                yield REPLICA_SET_REQUESTS[change.verb], number

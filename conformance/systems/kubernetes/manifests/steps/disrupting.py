@@ -1,8 +1,8 @@
 """The moves that make up an event: applying a version, autoscaling, `kubectl drain`, and the loss of nodes.
 
-When a stage starts, everything that it will do is put on the state's *agenda* (`agenda_of`). Each entry can then fire at any
-time, and on any node (`event_moves`), so the search covers every timing. `node_moves` continues what has been started: a drain
-evicts pods as far as their budgets allow, and the control plane eventually notices a dead node.
+When a stage starts, everything that it will do is put on the state's *agenda* (`build_agenda`). Each entry can then fire at any
+time, and on any node (`generate_event_moves`), so the search covers every timing. `generate_node_moves` continues what has
+been started: a drain evicts pods as far as their budgets allow, and the control plane eventually notices a dead node.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     CORDONED,
     DEAD,
     DRAINING,
-    GONE,
+    NO_POD,
     NOWHERE,
     PENDING,
     PHASE,
@@ -35,9 +35,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Move,
     PodChange,
     State,
-    in_phase,
+    change_phase,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import creation
+from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import make_creation
 from kubeproof.conformance.systems.kubernetes.manifests.world.budgets import Budgets
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Creation
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
@@ -47,7 +47,7 @@ DRAIN = "drain"
 FAULT = "fault"
 
 
-def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
+def build_agenda(world: World, stage: Stage) -> tuple[Due, ...]:
     """Return everything that is to happen in a stage."""
     # Two stages may be equal, as in `drain,drain`, so this one is looked up by identity.
     position = [other is stage for other in world.scope.stages].index(True)
@@ -67,7 +67,7 @@ def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
     return *agenda, *[Due(event) for event in stage.events if event in (*FAULTS, "failover")]
 
 
-def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Move]:
+def generate_event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Move]:
     """Yield the moves that start an entry of the agenda. Drains and node failures may hit any of the given nodes."""
     applying = set()
     for index, due in enumerate(state.agenda):
@@ -75,44 +75,44 @@ def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Mo
         if due.event == "apply":
             if due.workload not in applying:  # The versions of a workload are applied in their order.
                 applying.add(due.workload)
-                yield _applied(world, rest, due)
+                yield _apply_version(world, rest, due)
         elif due.event in ("scale_up", "scale_down"):
-            yield from _scaled(world, rest, due)
+            yield from _autoscale(world, rest, due)
         elif due.event == "correct":
             yield _correct_replicas(world, rest, due.workload)
         elif due.event == "run":
             yield from _run_again(world, rest, due.workload)
         elif due.event == "drain":
-            yield from _cordoned(world, rest, nodes, DRAINING)
-        elif due.event == "upgrade" and UPGRADING not in _phases(world, state):
+            yield from _cordon(world, rest, nodes, DRAINING)
+        elif due.event == "upgrade" and UPGRADING not in _list_phases(world, state):
             # An upgrade stays on the agenda, for the next node.
-            yield from _cordoned(world, state, nodes, UPGRADING)
+            yield from _cordon(world, state, nodes, UPGRADING)
         elif due.event == "node_loss":
-            yield from [_failed(world, rest, [node], ()) for node in nodes if world.hosts.phase(state, node) < DEAD]
+            yield from [_fail_nodes(world, rest, [node], ()) for node in nodes if world.hosts.get_phase(state, node) < DEAD]
         elif due.event == "zone_loss":
-            yield from _lost_zones(world, rest)
+            yield from _fail_zones(world, rest)
 
 
-def node_moves(world: World, state: State) -> Iterator[Move]:
+def generate_node_moves(world: World, state: State) -> Iterator[Move]:
     """Yield the moves that continue a drain or a node failure."""
-    phases = _phases(world, state)
+    phases = _list_phases(world, state)
     if DEAD in phases:
-        yield _noticed(world, state, [node for node, phase in enumerate(phases) if phase == DEAD])
+        yield _mark_unreachable(world, state, [node for node, phase in enumerate(phases) if phase == DEAD])
     if DRAINING in phases or UPGRADING in phases:
         for node in [node for node, phase in enumerate(phases) if phase in (DRAINING, UPGRADING)]:
-            yield from _drain_moves(world, state, node)
+            yield from _continue_drain(world, state, node)
 
 
-def _phases(world: World, state: State) -> list[int]:
+def _list_phases(world: World, state: State) -> list[int]:
     hosts = world.hosts.all
     return [hosts[number].phase for number in state.nodes]
 
 
-def _node(world: World, node: int) -> Ref:
+def _make_node_ref(world: World, node: int) -> Ref:
     return Ref("Node", "", world.topology.names[node])
 
 
-def _with_objects(world: World, state: State, workload: int, objects: tuple[int, ...]) -> State:
+def _update_workload(world: World, state: State, workload: int, objects: tuple[int, ...]) -> State:
     """Return the state after a user has changed a workload. With fewer replicas, a budget may require fewer pods."""
     state = state._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
     promise = state.promise._replace(budgets=_lower(state.promise.budgets, world.budgets, state))
@@ -122,31 +122,31 @@ def _with_objects(world: World, state: State, workload: int, objects: tuple[int,
 
 
 def _lower(promised: Sequence[tuple[int, int]], budgets: Budgets, state: State) -> tuple[tuple[int, int], ...]:
-    statuses = budgets.statuses(state._replace(outage=None))
+    statuses = budgets.compute_statuses(state._replace(outage=None))
     return tuple(
         (number, min(required, statuses[number].desired) if statuses[number].observed_generation else required)
         for number, required in promised
     )
 
 
-def _applied(world: World, state: State, due: Due) -> Move:
+def _apply_version(world: World, state: State, due: Due) -> Move:
     """Return the move that applies a version of a workload. If that version lacks it, it is deleted with its pods."""
     workload = world.group.workloads[due.workload]
     before = state.workloads[due.workload]
-    objects = world.controllers.applied(due.workload, before, due.version)
+    objects = world.controllers.apply_version(due.workload, before, due.version)
     if objects:
-        write = Write("apply", workload.ref, detail=_described(world, due.version))
+        write = Write("apply", workload.ref, detail=_describe_version(world, due.version))
         if due.version.number == 1 and workload.reset is not None:
             write = write._replace(detail=f"{write.detail}, which sets its replicas to {workload.reset}")
             state = state._replace(agenda=(*state.agenda, Due("correct", due.workload)))
-        return Move("user", (write,), _with_objects(world, state, due.workload, objects))
-    own = [(pod, slot) for pod, slot in world.hosts.pods(state) if world.templates.of(pod).workload == due.workload]
-    changes = [world.deletion("delete", state, slot, pod) for pod, slot in own]
-    after = world.hosts.changed(_with_objects(world, state, due.workload, ()), changes)
+        return Move("user", (write,), _update_workload(world, state, due.workload, objects))
+    own = [(pod, slot) for pod, slot in world.hosts.list_pods(state) if world.templates.get(pod).workload == due.workload]
+    changes = [world.make_deletion("delete", state, slot, pod) for pod, slot in own]
+    after = world.hosts.apply(_update_workload(world, state, due.workload, ()), changes)
     return Move("user", (Write("delete", workload.ref), *changes), after)
 
 
-def _described(world: World, version: Version) -> str:
+def _describe_version(world: World, version: Version) -> str:
     if version.is_bad:
         return "a new template whose pods never become ready"
     if version == INSTALLED:
@@ -161,12 +161,12 @@ def _correct_replicas(world: World, state: State, number: int) -> Move:
     assert workload.limits
     present = world.controllers.objects[objects[0]]["spec"]["replicas"]
     replicas = min(max(present, workload.limits[0]), workload.limits[1])
-    scaled = (world.controllers.with_spec(objects[0], replicas=replicas), *objects[1:])
+    scaled = (world.controllers.patch_spec(objects[0], replicas=replicas), *objects[1:])
     write = Write("scale", workload.ref, before=present, after=replicas)
-    return Move("autoscaler", (write,), _with_objects(world, state, number, scaled))
+    return Move("autoscaler", (write,), _update_workload(world, state, number, scaled))
 
 
-def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
+def _autoscale(world: World, state: State, due: Due) -> Iterator[Move]:
     """Yield the moves in which an autoscaler scales to its maximum, or from there to any lower number that it allows."""
     workload = world.group.workloads[due.workload]
     objects = state.workloads[due.workload]
@@ -178,8 +178,8 @@ def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
     goes_up = due.event == "scale_up" and present != most
     targets = [most] if goes_up else range(least, most)
     for replicas in targets:
-        scaled = (world.controllers.with_spec(objects[0], replicas=replicas), *objects[1:])
-        after = _with_objects(world, state, due.workload, scaled)
+        scaled = (world.controllers.patch_spec(objects[0], replicas=replicas), *objects[1:])
+        after = _update_workload(world, state, due.workload, scaled)
         writes = (Write("scale", workload.ref, before=present, after=replicas),)
         yield Move("autoscaler", writes, after)
         if goes_up and least < most:
@@ -189,56 +189,61 @@ def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
 def _run_again(world: World, state: State, workload: int) -> Iterator[Move]:
     """Yield the start of one more pod of a CronJob or hook. It replaces a completed one, which changes nothing for budgets."""
     for pod in state.waiting:
-        template = world.templates.of(pod)
+        template = world.templates.get(pod)
         if template.workload == workload and pod & PHASE == COMPLETED:
             if not world.gates.find_rejection(state, CREATE_POD, template):
-                changes = PodChange(None, NOWHERE, pod, NOWHERE, GONE), creation(world, Creation(in_phase(pod, PENDING)))
-                yield Move("job-controller", changes, world.hosts.changed(state, changes))
+                changes = (
+                    PodChange(None, NOWHERE, pod, NOWHERE, NO_POD),
+                    make_creation(world, Creation(change_phase(pod, PENDING))),
+                )
+                yield Move("job-controller", changes, world.hosts.apply(state, changes))
             return
 
 
-def _cordoned(world: World, state: State, nodes: Sequence[int], phase: int) -> Iterator[Move]:
+def _cordon(world: World, state: State, nodes: Sequence[int], phase: int) -> Iterator[Move]:
     """Yield the start of a drain on each node. It lists the node's pods once, and ignores those of DaemonSets."""
     for node in nodes:
         host = world.hosts.all[state.nodes[node]]
         if host.phase == UP:
-            listed = [pod for pod in host.pods if pod & PHASE >= STARTING and not world.templates.of(pod).is_daemon]
+            listed = [pod for pod in host.pods if pod & PHASE >= STARTING and not world.templates.get(pod).is_daemon]
             changes = [PodChange(None, node, pod, node, pod | AWAITED) for pod in listed]
-            after = world.hosts.changed(world.hosts.with_phase(state, node, phase), changes)
-            yield Move(DRAIN, (Write("cordon", _node(world, node)), *changes), after)
+            after = world.hosts.apply(world.hosts.set_phase(state, node, phase), changes)
+            yield Move(DRAIN, (Write("cordon", _make_node_ref(world, node)), *changes), after)
 
 
-def _drain_moves(world: World, state: State, node: int) -> Iterator[Move]:
+def _continue_drain(world: World, state: State, node: int) -> Iterator[Move]:
     host = world.hosts.all[state.nodes[node]]
-    ref = _node(world, node)
+    ref = _make_node_ref(world, node)
     awaited = [pod for pod in dict.fromkeys(host.pods) if pod & AWAITED]
     if not awaited and host.phase == DRAINING:
-        yield Move(DRAIN, (Write("drained", ref),), world.hosts.with_phase(state, node, CORDONED))
+        yield Move(DRAIN, (Write("drained", ref),), world.hosts.set_phase(state, node, CORDONED))
     elif not awaited:
         writes = (Write("drained", ref), Write("uncordon", ref))
-        after = world.hosts.with_phase(state, node, UP)
+        after = world.hosts.set_phase(state, node, UP)
         # An upgrade may continue with another node, or end here.
         yield Move(DRAIN, writes, after)
         yield Move(DRAIN, writes, after._replace(agenda=tuple([due for due in state.agenda if due.event != "upgrade"])))
     running = [pod for pod in awaited if pod & PHASE < TERMINATING]
-    statuses = world.budgets.statuses(state) if running else ()
+    statuses = world.budgets.compute_statuses(state) if running else ()
     for pod in running:
-        rejection, left = world.budgets.eviction(pod, statuses)
+        rejection, left = world.budgets.evict(pod, statuses)
         if not rejection:
-            change = world.deletion("evict", state, node, pod)
-            after = world.hosts.changed(state, [change])
+            change = world.make_deletion("evict", state, node, pod)
+            after = world.hosts.apply(state, [change])
             yield Move(DRAIN, (change,), after._replace(outage=state.outage._replace(budgets=left)) if state.outage else after)
 
 
-def _lost_zones(world: World, state: State) -> Iterator[Move]:
+def _fail_zones(world: World, state: State) -> Iterator[Move]:
     topology = world.topology
     for number, zone in enumerate(topology.zones):
-        living = [node for node, own in enumerate(topology.zone_of) if own == number and world.hosts.phase(state, node) < DEAD]
+        living = [
+            node for node, own in enumerate(topology.zone_of) if own == number and world.hosts.get_phase(state, node) < DEAD
+        ]
         if zone and living:
-            yield _failed(world, state, living, [Write("fail", Ref("Zone", "", zone))])
+            yield _fail_nodes(world, state, living, [Write("fail", Ref("Zone", "", zone))])
 
 
-def _failed(world: World, state: State, nodes: Sequence[int], first: Sequence[Write]) -> Move:
+def _fail_nodes(world: World, state: State, nodes: Sequence[int], first: Sequence[Write]) -> Move:
     """Return the move in which nodes fail, which also ends their drains.
 
     No pod can be bound to a cordoned node anyway, so its failure counts as noticed immediately.
@@ -246,21 +251,23 @@ def _failed(world: World, state: State, nodes: Sequence[int], first: Sequence[Wr
     changes = []
     for node in nodes:
         host = world.hosts.all[state.nodes[node]]
-        changes += [PodChange(None, node, pod, node, pod & ~AWAITED if host.phase == UP else _unready(pod)) for pod in host.pods]
-        state = world.hosts.with_phase(state, node, DEAD if host.phase == UP else UNREACHABLE)
-    writes = sorted([Write("fail", _node(world, node)) for node in nodes])
-    return Move(FAULT, (*first, *writes, *changes), world.hosts.changed(state, changes))
+        changes += [
+            PodChange(None, node, pod, node, pod & ~AWAITED if host.phase == UP else _mark_unready(pod)) for pod in host.pods
+        ]
+        state = world.hosts.set_phase(state, node, DEAD if host.phase == UP else UNREACHABLE)
+    writes = sorted([Write("fail", _make_node_ref(world, node)) for node in nodes])
+    return Move(FAULT, (*first, *writes, *changes), world.hosts.apply(state, changes))
 
 
-def _noticed(world: World, state: State, nodes: Sequence[int]) -> Move:
+def _mark_unreachable(world: World, state: State, nodes: Sequence[int]) -> Move:
     changes = [
-        PodChange(None, node, pod, node, _unready(pod)) for node in nodes for pod in world.hosts.all[state.nodes[node]].pods
+        PodChange(None, node, pod, node, _mark_unready(pod)) for node in nodes for pod in world.hosts.all[state.nodes[node]].pods
     ]
     for node in nodes:
-        state = world.hosts.with_phase(state, node, UNREACHABLE)
-    writes = sorted([Write("taint", _node(world, node)) for node in nodes])
-    return Move("node-controller", (*writes, *changes), world.hosts.changed(state, changes))
+        state = world.hosts.set_phase(state, node, UNREACHABLE)
+    writes = sorted([Write("taint", _make_node_ref(world, node)) for node in nodes])
+    return Move("node-controller", (*writes, *changes), world.hosts.apply(state, changes))
 
 
-def _unready(pod: int) -> int:
-    return in_phase(pod & ~AWAITED, UNREADY) if pod & PHASE in (READY, AVAILABLE) else pod & ~AWAITED
+def _mark_unready(pod: int) -> int:
+    return change_phase(pod & ~AWAITED, UNREADY) if pod & PHASE in (READY, AVAILABLE) else pod & ~AWAITED

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOMINATED, PHASE, Due, Move, Outage, PodChange, State
-from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import SCHEDULER, scheduler_moves
+from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import SCHEDULER, generate_scheduler_moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconcile, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Creation, Operation, Update
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
@@ -27,40 +27,40 @@ STALE = "its successor's cache lacks the last writes"
 LATE = "no status is written until its successor takes over"
 
 
-def failover_moves(world: World, reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
+def generate_failover_moves(world: World, reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
     """Yield the moves in which a leader is lost."""
     agenda = [*state.agenda]
     agenda.remove(FAILOVER)
     spent = state._replace(agenda=tuple(agenda))
-    counts = [reconciling.counts(state, number, own) for number, own in enumerate(reconciling.by_workload(pods))]
-    outage = Outage(world.budgets.statuses(state), tuple(counts))
+    counts = [reconciling.count_replicas(state, number, own) for number, own in enumerate(reconciling.group_by_workload(pods))]
+    outage = Outage(world.budgets.compute_statuses(state), tuple(counts))
     delayed = Write("fail", MANAGER, detail=LATE)
     yield Move("fault", (delayed,), spent._replace(outage=outage))
-    for reconcile in reconciling.reconciles(state, pods):
-        for operations in reconciling.ways(state, reconcile, is_distinct=False):
+    for reconcile in reconciling.generate_reconciles(state, pods):
+        for operations in reconciling.break_ties(state, reconcile, is_distinct=False):
             for count in range(1, len(operations) + 1):
-                if move := reconciling.done(spent, reconcile, operations[:count]):
+                if move := reconciling.perform(spent, reconcile, operations[:count]):
                     yield Move(move.actor, (*move.changes, delayed), move.state._replace(outage=outage))
-                    yield from _repeated(world, reconciling, spent, reconcile, operations, count, move)
-    yield from _bound_twice(world, spent, pods)
+                    yield from _repeat_reconcile(world, reconciling, spent, reconcile, operations, count, move)
+    yield from _bind_with_stale_cache(world, spent, pods)
 
 
-def takeover_moves(reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
+def generate_takeover_moves(reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
     """Yield the first moves of a delayed successor. It may reconcile a Deployment before its ReplicaSets' statuses are fresh."""
     assert state.outage
     resumed = state._replace(outage=None)
     takeover = Write("take_over", MANAGER)
     yield Move(MANAGER.name, (takeover,), resumed)
-    for workload, (counts, own) in enumerate(zip(state.outage.counts, reconciling.by_workload(pods), strict=True)):
+    for workload, (counts, own) in enumerate(zip(state.outage.counts, reconciling.group_by_workload(pods), strict=True)):
         objects = state.workloads[workload]
         if counts and objects:
             padded = (*counts, *[(0, 0)] * (len(objects) - 1 - len(counts)))
-            plan = reconciling.deployment_plan(workload, objects, padded, [pod for pod, _ in own])
-            for move in reconciling.moves(resumed, Reconcile(workload, plan, own)):
+            plan = reconciling.plan_deployment(workload, objects, padded, [pod for pod, _ in own])
+            for move in reconciling.generate_moves(resumed, Reconcile(workload, plan, own)):
                 yield Move(move.actor, (takeover, *move.changes), move.state)
 
 
-def _repeated(
+def _repeat_reconcile(
     world: World,
     reconciling: Reconciling,
     state: State,
@@ -78,19 +78,19 @@ def _repeated(
     if any(isinstance(operation, Update) for operation in operations):
         return  # Its first update would conflict.
     is_daemon_set = world.group.workloads[reconcile.workload].ref.kind == "DaemonSet"
-    repetitions = reconciling.ways(state, reconcile, is_distinct=False) if is_daemon_set else [operations]
+    repetitions = reconciling.break_ties(state, reconcile, is_distinct=False) if is_daemon_set else [operations]
     for again in repetitions:
         fresh = [
             operation
             for operation in again
-            if operation not in done or (isinstance(operation, Creation) and not world.templates.of(operation.pod).name)
+            if operation not in done or (isinstance(operation, Creation) and not world.templates.get(operation.pod).name)
         ]
-        admitted, _ = reconciling.admitted(first.state, reconcile, fresh)
-        if (second := reconciling.done(first.state, reconcile, admitted)) and [*done, *admitted] != [*operations]:
+        admitted, _ = reconciling.admit(first.state, reconcile, fresh)
+        if (second := reconciling.perform(first.state, reconcile, admitted)) and [*done, *admitted] != [*operations]:
             yield Move(first.actor, (*first.changes, Write("fail", MANAGER, detail=STALE), *second.changes), second.state)
 
 
-def _bound_twice(world: World, state: State, pods: Pods) -> Iterator[Move]:
+def _bind_with_stale_cache(world: World, state: State, pods: Pods) -> Iterator[Move]:
     """Yield the moves in which the new scheduler binds a pod without having observed the last binding of the old one."""
     waiting = [(pod, slot) for pod, slot in pods if pod & PHASE <= NOMINATED]
     if len(waiting) < 2:
@@ -99,31 +99,31 @@ def _bound_twice(world: World, state: State, pods: Pods) -> Iterator[Move]:
     lost = Write("fail", Ref("Component", "", "kube-scheduler"), detail=STALE)
     moves = {}
     for pod, slot in dict.fromkeys(waiting):
-        moves[pod, slot] = [*filter(_binds, scheduler_moves(world, state, slot, pod, nodes))]
+        moves[pod, slot] = [*filter(_binds, generate_scheduler_moves(world, state, slot, pod, nodes))]
     for one, firsts in moves.items():
         for other, seconds in moves.items():
             if one == other and waiting.count(one) == 1:
                 continue  # Equal entries are interchangeable pods, and the two bindings need two of them.
-            shares_claims = {*world.templates.of(one[0]).claims} & {*world.templates.of(other[0]).claims}
+            shares_claims = {*world.templates.get(one[0]).claims} & {*world.templates.get(other[0]).claims}
             for first in firsts:
                 for second in seconds:
                     # A claim or volume that the old one has written would make the new one's write conflict.
                     if len(second.changes) == 1 or not (shares_claims or first.state.volumes != state.volumes):
-                        yield Move(SCHEDULER, (*first.changes, lost, *second.changes), _both(world, first, second))
+                        yield Move(SCHEDULER, (*first.changes, lost, *second.changes), _merge_bindings(world, first, second))
 
 
 def _binds(move: Move) -> bool:
     return move.actor == SCHEDULER and move.changes[-1].verb == "bind"
 
 
-def _both(world: World, first: Move, second: Move) -> State:
+def _merge_bindings(world: World, first: Move, second: Move) -> State:
     """Return the state after two bindings that were each decided in the same state."""
     change = second.changes[-1]
     assert isinstance(change, PodChange)
-    after = world.hosts.changed(first.state, [change])
+    after = world.hosts.apply(first.state, [change])
     node = change.target
     host = world.hosts.all[after.nodes[node]]
     claims = world.hosts.all[second.state.nodes[node]].claims
-    after = world.hosts.with_host(after, node, host._replace(claims=tuple(sorted({*host.claims, *claims}))))
+    after = world.hosts.replace_host(after, node, host._replace(claims=tuple(sorted({*host.claims, *claims}))))
     zones = [tuple(sorted({*one, *other})) for one, other in zip(after.zones, second.state.zones, strict=True)]
     return after._replace(zones=tuple(zones), volumes=tuple(sorted({*after.volumes, *second.state.volumes})))

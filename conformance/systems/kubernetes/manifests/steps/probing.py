@@ -17,30 +17,30 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Move,
     PodChange,
     State,
-    in_phase,
+    change_phase,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import KUBELET
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 RUNNING = (UNREADY, READY, AVAILABLE)
-FOLLOWS = "only the leader is, and no other pod can lead while that one runs"
+NOT_LEADER = "only the leader is, and no other pod can lead while that one runs"
 """The reason why a follower is not ready. Unlike the other reasons, it is no violation."""
 
 
-def probe_move(world: World, state: State, node: int, pod: int) -> Move | None:
+def find_probe_move(world: World, state: State, node: int, pod: int) -> Move | None:
     """Return the step in which a pod with needs becomes ready, or stops being so. Any pod may win an election."""
     if not _is_probed(world, state, node, pod):
         return None
     reason = _find_unmet(world, state, pod)
     if pod & PHASE == UNREADY and not reason:
-        phase = READY if world.templates.of(pod).waits_to_be_available else AVAILABLE
-        change = PodChange("ready", node, pod, node, in_phase(pod, phase))
+        phase = READY if world.templates.get(pod).waits_to_be_available else AVAILABLE
+        change = PodChange("ready", node, pod, node, change_phase(pod, phase))
     elif pod & PHASE != UNREADY and reason:
-        change = PodChange("unready", node, pod, node, in_phase(pod, UNREADY), reason)
+        change = PodChange("unready", node, pod, node, change_phase(pod, UNREADY), reason)
     else:
         return None
-    return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
+    return Move(KUBELET, (change,), world.hosts.apply(state, [change]))
 
 
 def explain_unready(world: World, state: State, slot: int, pod: int) -> str:
@@ -51,18 +51,18 @@ def explain_unready(world: World, state: State, slot: int, pod: int) -> str:
 
 
 def _is_probed(world: World, state: State, slot: int, pod: int) -> bool:
-    template = world.templates.of(pod)
+    template = world.templates.get(pod)
     return (
         template.needs != NO_NEEDS
         and template.final == AVAILABLE
         and pod & PHASE in RUNNING
-        and world.hosts.phase(state, slot) < DEAD
+        and world.hosts.get_phase(state, slot) < DEAD
     )
 
 
 def _find_unmet(world: World, state: State, pod: int) -> str:
     """Return the first need of a pod that is not met, in words, or ""."""
-    template = world.templates.of(pod)
+    template = world.templates.get(pod)
     needs = template.needs
     for service in needs.services:
         if world.endpoints.is_down(state, service):
@@ -74,17 +74,17 @@ def _find_unmet(world: World, state: State, pod: int) -> str:
         quorum = world.controllers.objects[objects[0]]["spec"]["replicas"] // 2 + 1 if objects else 0
     if len(members) < quorum:
         ref = world.group.workloads[template.workload].ref
-        return f"it waits for a quorum of {quorum}, and {ref} runs {counted(len(members), 'pod')}"
-    has_leader = any(member & PHASE != UNREADY and world.templates.of(member).needs.is_leader_only for member in members)
-    return FOLLOWS if needs.is_leader_only and has_leader and pod & PHASE == UNREADY else ""
+        return f"it waits for a quorum of {quorum}, and {ref} runs {format_count(len(members), 'pod')}"
+    has_leader = any(member & PHASE != UNREADY and world.templates.get(member).needs.is_leader_only for member in members)
+    return NOT_LEADER if needs.is_leader_only and has_leader and pod & PHASE == UNREADY else ""
 
 
 def _find_members(world: World, state: State, workload: int) -> list[int]:
     """Return the pods of a workload that run properly on a live node, whether or not they are ready."""
     members = []
-    for pod, slot in world.hosts.pods(state):
-        template = world.templates.of(pod)
-        is_active = pod & PHASE in RUNNING and template.final == AVAILABLE and world.hosts.phase(state, slot) < DEAD
+    for pod, slot in world.hosts.list_pods(state):
+        template = world.templates.get(pod)
+        is_active = pod & PHASE in RUNNING and template.final == AVAILABLE and world.hosts.get_phase(state, slot) < DEAD
         if template.workload == workload and is_active:
             members.append(pod)
     return members

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AWAITED,
     COMPLETED,
     DEAD,
-    GONE,
+    NO_POD,
     NOWHERE,
     PHASE,
     STARTING,
@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Move,
     PodChange,
     State,
-    in_phase,
+    change_phase,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import (
     Creation,
@@ -41,9 +41,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import
     Plan,
     Tie,
     Update,
-    updated,
+    apply_update,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.world.topology import AS_SEEN
+from kubeproof.conformance.systems.kubernetes.manifests.world.topology import VISIBLE_PHASE
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 
 Pods = Sequence[tuple[int, int]]
@@ -67,16 +67,16 @@ class Reconciling:
         self._controllers = world.controllers
         self._templates = world.templates
         self._kinds = [workload.ref.kind for workload in world.group.workloads]
-        self._of_daemon_set = Memo(self._daemon_plan)
-        self._of_rollout = Memo(self._rollout_plans)
-        self._uids: Memo[int, str] = Memo(lambda pod: (self._templates.of(pod).owner or {})["metadata"]["uid"])
+        self._of_daemon_set = Memo(self._plan_daemon_set)
+        self._of_rollout = Memo(self._plan_rollout)
+        self._uids: Memo[int, str] = Memo(lambda pod: (self._templates.get(pod).owner or {})["metadata"]["uid"])
 
-    def reconciles(self, state: State, pods: Pods) -> Iterator[Reconcile]:
+    def generate_reconciles(self, state: State, pods: Pods) -> Iterator[Reconcile]:
         """Yield each reconcile that would change something."""
-        for workload, own in enumerate(self.by_workload(pods)):
-            yield from self.of_workload(state, workload, own)
+        for workload, own in enumerate(self.group_by_workload(pods)):
+            yield from self.list_reconciles(state, workload, own)
 
-    def by_workload(self, pods: Pods) -> Sequence[Pods]:
+    def group_by_workload(self, pods: Pods) -> Sequence[Pods]:
         """Return the pods of each workload."""
         if len(self._kinds) == 1:
             return [pods]
@@ -86,7 +86,7 @@ class Reconciling:
             split[templates[entry[0] >> TEMPLATE].workload].append(entry)
         return split
 
-    def of_workload(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
+    def list_reconciles(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
         """Return the reconciles for one workload that would change something."""
         objects = state.workloads[workload]
         kind = self._kinds[workload]
@@ -95,7 +95,9 @@ class Reconciling:
         codes = tuple([pod for pod, _ in pods])
         if kind == "Deployment":
             plans, _ = self._of_rollout[workload, objects, codes]
-            return [self._with_crowds(workload, objects, position, plan, pods, indexes) for position, plan, indexes in plans]
+            return [
+                self._replan_with_nodes(workload, objects, position, plan, pods, indexes) for position, plan, indexes in plans
+            ]
         plan = self.plan(state, workload, pods)
         return [] if plan.is_idle else [Reconcile(workload, plan, pods)]
 
@@ -105,53 +107,55 @@ class Reconciling:
         if self._kinds[workload] != "DaemonSet":
             return self._controllers.of_set[workload, objects, 0, tuple([pod for pod, _ in pods]), ()]
         hosts = self._world.hosts.all
-        return self._of_daemon_set[workload, objects, tuple(pods), tuple([AS_SEEN[hosts[host].phase] for host in state.nodes])]
+        return self._of_daemon_set[
+            workload, objects, tuple(pods), tuple([VISIBLE_PHASE[hosts[host].phase] for host in state.nodes])
+        ]
 
-    def counts(self, state: State, workload: int, pods: Pods) -> Counts:
+    def count_replicas(self, state: State, workload: int, pods: Pods) -> Counts:
         """Return the up-to-date statuses of a Deployment's ReplicaSets. Other workloads have none."""
         if self._kinds[workload] != "Deployment" or not state.workloads[workload]:
             return ()
         return self._of_rollout[workload, state.workloads[workload], tuple([pod for pod, _ in pods])][1]
 
-    def deployment_plan(self, workload: int, objects: Objects, counts: Counts, codes: Sequence[int]) -> Plan:
+    def plan_deployment(self, workload: int, objects: Objects, counts: Counts, codes: Sequence[int]) -> Plan:
         """Return the plan of a Deployment whose ReplicaSets have these statuses. Only the strategy Recreate reads the pods."""
         recreates = self._controllers.objects[objects[0]]["spec"]["strategy"]["type"] == "Recreate"
-        present = tuple(dict.fromkeys([in_phase(pod & ~AWAITED, TERMINATING) for pod in codes])) if recreates else ()
+        present = tuple(dict.fromkeys([change_phase(pod & ~AWAITED, TERMINATING) for pod in codes])) if recreates else ()
         return self._controllers.of_deployment[workload, objects, counts, present]
 
-    def moves(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Move]:
+    def generate_moves(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Move]:
         """Yield the moves of a reconcile. With `is_distinct`, only one of several symmetric moves is yielded."""
-        for operations in self.ways(state, reconcile, is_distinct=is_distinct):
-            if move := self.done(state, reconcile, operations):
+        for operations in self.break_ties(state, reconcile, is_distinct=is_distinct):
+            if move := self.perform(state, reconcile, operations):
                 yield move
 
-    def ways(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Sequence[Operation]]:
+    def break_ties(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Sequence[Operation]]:
         """Yield the admitted operations of a reconcile, once for each way to break its ties."""
         plan = reconcile.plan
-        chosen = [self._choices(state, reconcile, tie, is_distinct) for tie in plan.ties]
+        chosen = [self._generate_choices(state, reconcile, tie, is_distinct) for tie in plan.ties]
         # One tie among many pods can have millions of ways, which `product` would list before it yields the first.
         choices = zip(*chosen, strict=True) if len(chosen) == 1 else product(*chosen)
         for choice in choices:
             operations = [*plan.operations, *chain.from_iterable(choice)] if choice else plan.operations
-            admitted, rejection = self.admitted(state, reconcile, operations)
+            admitted, rejection = self.admit(state, reconcile, operations)
             if rejection and self._kinds[reconcile.workload] == "DaemonSet":
                 # Nodes come in the order of a map, so that any of them may get the pods that a quota still allows.
                 others = [operation for operation in admitted if not isinstance(operation, Creation)]
                 tie = Tie(
                     tuple([operation for operation in operations if isinstance(operation, Creation)]), len(admitted) - len(others)
                 )
-                yield from [[*others, *creations] for creations in self._choices(state, reconcile, tie, is_distinct)]
+                yield from [[*others, *creations] for creations in self._generate_choices(state, reconcile, tie, is_distinct)]
             else:
                 yield admitted
 
-    def rejection(self, state: State, reconcile: Reconcile) -> str:
+    def find_rejection(self, state: State, reconcile: Reconcile) -> str:
         """Return why admission rejects a pod of a reconcile, or ""."""
         plan = reconcile.plan
         first_choice = [operation for tie in plan.ties for operation in tie.options[: tie.size]]
-        _, rejection = self.admitted(state, reconcile, [*plan.operations, *first_choice])
+        _, rejection = self.admit(state, reconcile, [*plan.operations, *first_choice])
         return rejection
 
-    def done(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> Move | None:
+    def perform(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> Move | None:
         """Return the move that performs these operations, or None if they change nothing or too many pods are terminating."""
         world = self._world
         workload = reconcile.workload
@@ -161,33 +165,33 @@ class Reconciling:
         pod_changes: list[PodChange] = []
         for operation in operations:
             if isinstance(operation, Update):
-                objects = updated(objects, operation)
+                objects = apply_update(objects, operation)
                 changes.append(operation.write)
                 continue
             if isinstance(operation, Deletion):
                 pod, slot = reconcile.pods[operation.pod]
-                pod_changes.append(world.deletion("delete", state, slot, pod))
+                pod_changes.append(world.make_deletion("delete", state, slot, pod))
             else:
-                pod_changes.append(creation(world, operation))
+                pod_changes.append(make_creation(world, operation))
                 creates = True
             changes.append(pod_changes[-1])
-        if not changes or (creates and self._piles_up(state)):
+        if not changes or (creates and self._has_too_many_terminating(state)):
             return None
-        after = world.hosts.changed(state, pod_changes) if pod_changes else state
+        after = world.hosts.apply(state, pod_changes) if pod_changes else state
         if objects is not state.workloads[workload]:
             after = after._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
         return Move(reconcile.plan.actor, tuple(changes), after)
 
-    def _piles_up(self, state: State) -> bool:
+    def _has_too_many_terminating(self, state: State) -> bool:
         """Whether creations must wait for pods to terminate. Without this bound, the states could grow without end."""
         world = self._world
-        pods = self._world.hosts.pods(state)
+        pods = self._world.hosts.list_pods(state)
         if len(pods) <= world.terminating_max:
             return False
         terminating = [slot for pod, slot in pods if TERMINATING <= pod & PHASE < COMPLETED]
-        return sum(world.hosts.phase(state, slot) < DEAD for slot in terminating) > world.terminating_max
+        return sum(world.hosts.get_phase(state, slot) < DEAD for slot in terminating) > world.terminating_max
 
-    def _rollout_plans(self, key: tuple[int, Objects, tuple[int, ...]]) -> tuple[list[tuple[int, Plan, list[int]]], Counts]:
+    def _plan_rollout(self, key: tuple[int, Objects, tuple[int, ...]]) -> tuple[list[tuple[int, Plan, list[int]]], Counts]:
         """Return the plans of a Deployment and its ReplicaSets, as if no two pods shared a node, and the sets' statuses.
 
         Each plan comes with the position of its object and the indexes of its pods.
@@ -201,10 +205,10 @@ class Reconciling:
             plan = self._controllers.of_replica_set[workload, number, tuple([codes[index] for index in indexes])]
             counts.append((plan.status["replicas"], plan.status.get("availableReplicas", 0)))
             plans.append((position, plan, indexes))
-        plans.append((0, self.deployment_plan(workload, objects, tuple(counts), codes), []))
+        plans.append((0, self.plan_deployment(workload, objects, tuple(counts), codes), []))
         return [entry for entry in plans if not entry[1].is_idle], tuple(counts)
 
-    def _with_crowds(
+    def _replan_with_nodes(
         self, workload: int, objects: Objects, position: int, plan: Plan, pods: Pods, indexes: list[int]
     ) -> Reconcile:
         """Plan a scale-down again with the pods' nodes: a ReplicaSet first deletes pods that share a node with their peers."""
@@ -216,13 +220,13 @@ class Reconciling:
         plan = self._controllers.of_set[workload, objects, position, tuple([pod for pod, _ in active]), nodes]
         return Reconcile(workload, plan, active)
 
-    def _daemon_plan(self, key: tuple[int, Objects, tuple[tuple[int, int], ...], tuple[int, ...]]) -> Plan:
+    def _plan_daemon_set(self, key: tuple[int, Objects, tuple[tuple[int, int], ...], tuple[int, ...]]) -> Plan:
         workload, objects, pods, phases = key
         topology = self._world.topology
         nodes = [dict(topology.infos[node_and_phase].object) for node_and_phase in enumerate(phases)]
-        return self._controllers.of_daemon_set(workload, objects, [(pod, topology.names[slot]) for pod, slot in pods], nodes)
+        return self._controllers.plan_daemon_set(workload, objects, [(pod, topology.names[slot]) for pod, slot in pods], nodes)
 
-    def _choices(self, state: State, reconcile: Reconcile, tie: Tie, is_distinct: bool) -> Iterator[list[Operation]]:
+    def _generate_choices(self, state: State, reconcile: Reconcile, tie: Tie, is_distinct: bool) -> Iterator[list[Operation]]:
         """Yield the ways to break one tie. Equal pods on one node are interchangeable, and so are lone ones on symmetric
         nodes.
         """
@@ -236,9 +240,9 @@ class Reconciling:
         for option, (pod, slot) in zip(tie.options, subjects, strict=True):
             is_alone = is_distinct and slot != NOWHERE and slots.count(slot) == 1
             equal.setdefault((pod, topology.block_of[slot], state.nodes[slot]) if is_alone else (pod, slot), []).append(option)
-        return _selections([*equal.values()], tie.size)
+        return _select([*equal.values()], tie.size)
 
-    def admitted(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> tuple[Sequence[Operation], str]:
+    def admit(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> tuple[Sequence[Operation], str]:
         """Return the operations without the creations from the first rejected one on, and the reason for that rejection.
 
         A StatefulSet also skips its later deletions.
@@ -248,9 +252,9 @@ class Reconciling:
         if not created:
             return operations, ""
         is_limited = world.group.workloads[reconcile.workload].ref.namespace in world.group.limited
-        present = self._using_quota(state) if is_limited else []
+        present = self._list_for_quota(state) if is_limited else []
         for number, operation in enumerate(created):
-            template = self._templates.of(operation.pod)
+            template = self._templates.get(operation.pod)
             rejection = template.rejection or (
                 world.quota_rejections[operation.pod, tuple(sorted(present))] if is_limited else ""
             )
@@ -265,30 +269,32 @@ class Reconciling:
                     *operations[:start],
                     *[other for other in operations[start:] if not isinstance(other, stopped)],
                 ], rejection
-            present.append(in_phase(operation.pod, AVAILABLE))
+            present.append(change_phase(operation.pod, AVAILABLE))
         return operations, ""
 
-    def _using_quota(self, state: State) -> list[int]:
+    def _list_for_quota(self, state: State) -> list[int]:
         """Return the pods as quotas count them. One whose grace period has passed, on an unreachable node, counts as
         completed.
         """
         hosts = self._world.hosts
         pods = []
-        for pod, slot in hosts.pods(state):
-            has_ended = pod & PHASE == COMPLETED or (pod & PHASE >= TERMINATING and hosts.phase(state, slot) == UNREACHABLE)
-            pods.append(in_phase(pod & ~AWAITED, COMPLETED if has_ended else AVAILABLE))
+        for pod, slot in hosts.list_pods(state):
+            has_ended = pod & PHASE == COMPLETED or (pod & PHASE >= TERMINATING and hosts.get_phase(state, slot) == UNREACHABLE)
+            pods.append(change_phase(pod & ~AWAITED, COMPLETED if has_ended else AVAILABLE))
         return pods
 
 
-def creation(world: World, operation: Creation) -> PodChange:
+def make_creation(world: World, operation: Creation) -> PodChange:
     """Return the change that creates a pod. A pod with a nodeName is bound from the start."""
-    node_name = world.templates.of(operation.pod).node_name
+    node_name = world.templates.get(operation.pod).node_name
     if node_name:
-        return PodChange("create", NOWHERE, GONE, world.topology.number[node_name], in_phase(operation.pod, STARTING))
-    return PodChange("create", NOWHERE, GONE, world.topology.number[operation.node] if operation.node else NOWHERE, operation.pod)
+        return PodChange("create", NOWHERE, NO_POD, world.topology.number[node_name], change_phase(operation.pod, STARTING))
+    return PodChange(
+        "create", NOWHERE, NO_POD, world.topology.number[operation.node] if operation.node else NOWHERE, operation.pod
+    )
 
 
-def _selections(classes: Sequence[Sequence[Operation]], size: int) -> Iterator[list[Operation]]:
+def _select(classes: Sequence[Sequence[Operation]], size: int) -> Iterator[list[Operation]]:
     """Yield all ways to choose `size` operations, where those within a class are interchangeable."""
     if not size:
         yield []
@@ -296,5 +302,5 @@ def _selections(classes: Sequence[Sequence[Operation]], size: int) -> Iterator[l
     for index, members in enumerate(classes):
         spare = sum(map(len, classes[index + 1 :]))
         for count in range(min(size, len(members)), max(1, size - spare) - 1, -1):
-            for rest in _selections(classes[index + 1 :], size - count):
+            for rest in _select(classes[index + 1 :], size - count):
                 yield [*members[:count], *rest]

@@ -12,12 +12,12 @@ from collections.abc import Iterator
 from functools import reduce
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import view_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import build_view
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import NO_NEEDS
 from kubeproof.conformance.systems.kubernetes.manifests.events import EARLIER, INSTALLED, Version
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
-    GONE,
+    NO_POD,
     NOW,
     NOWHERE,
     PENDING,
@@ -29,10 +29,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Host,
     PodChange,
     State,
-    in_phase,
+    change_phase,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import with_volumes
-from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Creation, Objects, Update, updated
+from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import assign_volumes
+from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Creation, Objects, Update, apply_update
 from kubeproof.conformance.systems.kubernetes.manifests.world.scheduling import Binding
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down
@@ -46,11 +46,11 @@ from kubeproof.impl.controllers.revisions import REVISION_LABEL
 from kubeproof.impl.controllers.rollout import HASH, rollout_of
 from kubeproof.impl.controllers.stateful_set import ordinal_of
 
-PASSING = ("ContainerCreating", "PodInitializing")
+TRANSIENT_REASONS = ("ContainerCreating", "PodInitializing")
 """The reasons for which a container waits that is about to start."""
 
 
-class Named(NamedTuple):
+class NamedPod(NamedTuple):
     """A pod with its name and its slot."""
 
     name: str
@@ -58,50 +58,50 @@ class Named(NamedTuple):
     place: int
 
 
-def first_state(world: World) -> tuple[State, list[Named]]:
+def build_initial_state(world: World) -> tuple[State, list[NamedPod]]:
     """Return the state before the first step, and the names of its pods."""
     topology = world.topology
     workloads = []
     pods = []
     for number in range(len(world.group.workloads)):
-        objects, own = _of_workload(world, number)
+        objects, own = _load_workload(world, number)
         workloads.append(objects)
         pods += own
     nodes = [world.hosts.numbers[Host(UNREACHABLE)] if is_down(node) else 0 for node in topology.nodes]
     state = State(tuple(nodes), (), tuple(workloads), ((),) * len(topology.zones), is_pruned=len(world.scope.stages) == 1)
-    state = world.hosts.changed(state, [PodChange(None, NOWHERE, GONE, named.place, named.pod) for named in pods])
+    state = world.hosts.apply(state, [PodChange(None, NOWHERE, NO_POD, named.place, named.pod) for named in pods])
     claims = world.inventory.storage.claims
     placed = set()
     # The volumes of pods that are already bound are where these pods are.
     for _, pod, slot in [named for named in pods if named.pod & PHASE >= STARTING]:
-        new = [claim for claim in world.templates.of(pod).claims if claim not in placed and claims[claim].reach != "anywhere"]
+        new = [claim for claim in world.templates.get(pod).claims if claim not in placed and claims[claim].reach != "anywhere"]
         placed.update(new)
-        _, state = with_volumes(world, state, slot, Binding(provisioned=tuple(new)))
+        _, state = assign_volumes(world, state, slot, Binding(provisioned=tuple(new)))
     return state, pods
 
 
-def _of_workload(world: World, number: int) -> tuple[Objects, list[Named]]:
+def _load_workload(world: World, number: int) -> tuple[Objects, list[NamedPod]]:
     workload = world.group.workloads[number]
     if workload.installed is None:
         return (), []
     if workload.ref.kind == "Pod":
-        bare = world.templates.bare(number, workload.installed)
-        return (), [*_as_found(world, workload.installed, bare, is_new=not workload.pods)]
+        bare = world.templates.intern_bare(number, workload.installed)
+        return (), [*_load_pod(world, workload.installed, bare, is_new=not workload.pods)]
     if not workload.pods:
-        return world.controllers.applied(number, (), INSTALLED), []
-    outdated = _outdated(workload.installed, workload.pods)
+        return world.controllers.apply_version(number, (), INSTALLED), []
+    outdated = _find_outdated(workload.installed, workload.pods)
     current = [value for value in workload.pods if value not in outdated]
     objects: Objects = ()
-    named: list[Named] = []
+    named: list[NamedPod] = []
     generations = [(EARLIER, outdated), (INSTALLED, current)] if outdated else [(INSTALLED, current)]
     for version, pods in generations:
         replicas = sum(not is_deleted(value) for value in pods) if outdated else workload.installed["spec"].get("replicas", 0)
-        objects, templates = _revised(world, number, objects, version, pods, replicas)
-        named += [found for value, pod in zip(pods, templates, strict=True) for found in _as_found(world, value, pod)]
+        objects, templates = _add_revision(world, number, objects, version, pods, replicas)
+        named += [found for value, pod in zip(pods, templates, strict=True) for found in _load_pod(world, value, pod)]
     return objects, named
 
 
-def _outdated(workload: Json, pods: tuple[Json, ...]) -> list[Json]:
+def _find_outdated(workload: Json, pods: tuple[Json, ...]) -> list[Json]:
     """Return the pods that a rollout has yet to replace. The latest revision is that in the status, or of the youngest pod."""
     label = HASH if workload["kind"] == "Deployment" else REVISION_LABEL
     youngest = max(pods, key=lambda pod: pod["metadata"].get("creationTimestamp") or "")
@@ -110,7 +110,7 @@ def _outdated(workload: Json, pods: tuple[Json, ...]) -> list[Json]:
     return [pod for pod in pods if is_rolling and labels_of(pod).get(label, latest) != latest]
 
 
-def _revised(
+def _add_revision(
     world: World, number: int, before: Objects, version: Version, pods: list[Json], replicas: int
 ) -> tuple[Objects, list[int]]:
     """Let a controller create the ReplicaSet or ControllerRevision of a version.
@@ -119,18 +119,18 @@ def _revised(
     """
     controllers = world.controllers
     templates = world.templates
-    objects = controllers.applied(number, before, version)
+    objects = controllers.apply_version(number, before, version)
     values = [controllers.objects[index] for index in objects]
     owner = values[0]
     kind = values[0]["kind"]
     if kind == "Deployment":
-        view = view_of(values)
+        view = build_view(values)
         step = create_newest(view, rollout_of(owner, values[1:]), replicas, NOW)
-        plan = controllers.planned("", step, number, values, 0, view)
+        plan = controllers.record_plan("", step, number, values, 0, view)
     elif kind == "StatefulSet":
         # Each ordinal has its own template. With these settings, a single reconcile creates them all.
         ordinals = [*map(ordinal_of, pods), 0]
-        parallel = controllers.with_spec(
+        parallel = controllers.patch_spec(
             objects[0],
             podManagementPolicy="Parallel",
             updateStrategy={"type": "OnDelete"},
@@ -139,29 +139,29 @@ def _revised(
         )
         plan = controllers.of_set[number, (parallel, *objects[1:]), 0, (), ()]
         status = {"currentRevision": plan.status["currentRevision"]}
-        objects = controllers.number(owner | {"status": status}), *objects[1:]
+        objects = controllers.intern(owner | {"status": status}), *objects[1:]
     else:
         plan = controllers.of_set[number, objects, 0, (), ()]
     updates = [operation for operation in plan.operations if isinstance(operation, Update) and operation.position]
-    objects = reduce(updated, updates, objects)
+    objects = reduce(apply_update, updates, objects)
     latest = controllers.objects[objects[-1]]
     if kind == "StatefulSet":
         created = [operation.pod for operation in plan.operations if isinstance(operation, Creation)]
         return objects, [created[max(0, ordinal_of(pod))] for pod in pods]
     if kind == "DaemonSet":
         body = new_pod(owner, labels_of(latest)[REVISION_LABEL], ANY_NODE)
-        return objects, [templates.created(number, owner, body)] * len(pods)
-    return objects, [templates.created(number, latest, pod_of(latest["spec"]["template"], latest))] * len(pods)
+        return objects, [templates.intern_created(number, owner, body)] * len(pods)
+    return objects, [templates.intern_created(number, latest, pod_of(latest["spec"]["template"], latest))] * len(pods)
 
 
-def _as_found(world: World, value: Json, pod: int, *, is_new: bool = False) -> Iterator[Named]:
+def _load_pod(world: World, value: Json, pod: int, *, is_new: bool = False) -> Iterator[NamedPod]:
     """Yield a pod in its current phase, unless its node is not in the input. A pod that is broken now stays broken."""
     name = value["metadata"]["name"]
     node = value["spec"].get("nodeName")
     if not node:
-        slot = world.topology.number.get(target_of(value)) if world.templates.of(pod).is_daemon else NOWHERE
+        slot = world.topology.number.get(target_of(value)) if world.templates.get(pod).is_daemon else NOWHERE
         if slot is not None and not is_deleted(value):
-            yield Named(name, in_phase(pod, PENDING), slot)
+            yield NamedPod(name, change_phase(pod, PENDING), slot)
         return
     if node not in world.topology.number:
         return
@@ -171,13 +171,17 @@ def _as_found(world: World, value: Json, pod: int, *, is_new: bool = False) -> I
     reasons = [
         container["state"]["waiting"].get("reason") for container in containers if (container.get("state") or {}).get("waiting")
     ]
-    waits_for_others = world.templates.of(pod).needs != NO_NEEDS and not is_ready(value) and not reasons
+    waits_for_others = world.templates.get(pod).needs != NO_NEEDS and not is_ready(value) and not reasons
     if is_deleted(value):
-        pod = in_phase(pod, TERMINATING)
+        pod = change_phase(pod, TERMINATING)
     elif is_new or phase(value) != "Running":
-        pod = in_phase(pod, STARTING) if {*reasons} <= {*PASSING} else world.templates.stuck(pod, STARTING)
+        pod = change_phase(pod, STARTING) if {*reasons} <= {*TRANSIENT_REASONS} else world.templates.make_stuck(pod, STARTING)
     elif is_down(world.topology.nodes[slot]) or waits_for_others:
-        pod = in_phase(pod, UNREADY)
+        pod = change_phase(pod, UNREADY)
     else:
-        pod = in_phase(pod, AVAILABLE) if is_ready(value) or not status.get("conditions") else world.templates.stuck(pod, UNREADY)
-    yield Named(name, pod, slot)
+        pod = (
+            change_phase(pod, AVAILABLE)
+            if is_ready(value) or not status.get("conditions")
+            else world.templates.make_stuck(pod, UNREADY)
+        )
+    yield NamedPod(name, pod, slot)

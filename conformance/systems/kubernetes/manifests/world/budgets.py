@@ -9,7 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api, budget_status, eviction, last_write, view_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import (
+    Api,
+    build_view,
+    parse_budget_status,
+    run_until_write,
+    try_eviction,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -25,9 +31,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Hosts,
     Memo,
     State,
-    in_phase,
+    change_phase,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import CALL, Controllers
+from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import CALL_EFFORT, Controllers
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Templates
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.client.view import key_of
@@ -50,42 +56,42 @@ class Budgets:
         self._controllers = controllers
         self._hosts = hosts
         self._effort = effort
-        self._statuses = Memo(self._counted)
-        self._evictions = Memo(self._evicted)
-        self._as_counted = Memo(self._counted_as)
+        self._statuses = Memo(self._run_controller)
+        self._evictions = Memo(self._request_eviction)
+        self._as_counted = Memo(self._reduce_pod)
 
-    def statuses(self, state: State) -> Statuses:
+    def compute_statuses(self, state: State) -> Statuses:
         """Return the status of each budget. It is up to date, unless the controller manager has no leader."""
         if state.outage:
             return state.outage.budgets
-        pods = [self._as_counted[pod] for pod, _ in self._hosts.pods(state)] if self._budgets else []
+        pods = [self._as_counted[pod] for pod, _ in self._hosts.list_pods(state)] if self._budgets else []
         return self._statuses[tuple(sorted([pod for pod in pods if pod is not None])), state.workloads]
 
-    def eviction(self, pod: int, statuses: Statuses) -> tuple[str, Statuses]:
+    def evict(self, pod: int, statuses: Statuses) -> tuple[str, Statuses]:
         """Return why the eviction of a pod is rejected, or "", and the statuses after the attempt."""
         return self._evictions[pod & ~AWAITED, statuses]
 
-    def _counted_as(self, pod: int) -> int | None:
+    def _reduce_pod(self, pod: int) -> int | None:
         """Return a pod as the disruption controller counts it, or None if no budget selects it or its TTL has removed it."""
-        template = self._templates.of(pod)
+        template = self._templates.get(pod)
         is_removed = pod & PHASE == COMPLETED and template.owner and "ttlSecondsAfterFinished" in template.owner["spec"]
         is_selected = template.budgets or template.former_budgets
-        return in_phase(pod & ~AWAITED, AS_COUNTED.get(pod & PHASE, PENDING)) if is_selected and not is_removed else None
+        return change_phase(pod & ~AWAITED, AS_COUNTED.get(pod & PHASE, PENDING)) if is_selected and not is_removed else None
 
-    def _counted(self, key: tuple[tuple[int, ...], tuple[tuple[int, ...], ...]]) -> Statuses:
+    def _run_controller(self, key: tuple[tuple[int, ...], tuple[tuple[int, ...], ...]]) -> Statuses:
         pods, workloads = key
-        self._effort.spend((CALL + len(pods)) * len(self._budgets))
+        self._effort.spend((CALL_EFFORT + len(pods)) * len(self._budgets))
         owners = [self._controllers.objects[number] for objects in workloads for number in objects]
-        view = view_of([*self._budgets, *owners, *[self._templates.object(pod, "n", index) for index, pod in enumerate(pods)]])
+        view = build_view([*self._budgets, *owners, *[self._templates.object(pod, "n", index) for index, pod in enumerate(pods)]])
         steps = [DISRUPTION.reconcile(view, None, key_of(budget), NOW) for budget in self._budgets]
-        return tuple([budget_status(last_write(step, self._api)["status"]) for step in steps])
+        return tuple([parse_budget_status(run_until_write(step, self._api)["status"]) for step in steps])
 
-    def _evicted(self, key: tuple[int, Statuses]) -> tuple[str, Statuses]:
+    def _request_eviction(self, key: tuple[int, Statuses]) -> tuple[str, Statuses]:
         pod, statuses = key
-        numbers = self._templates.of(pod).budgets
+        numbers = self._templates.get(pod).budgets
         if not numbers:
             return "", statuses
         own = [(self._budgets[number], statuses[number]) for number in numbers]
-        rejection, after = eviction(self._templates.object(pod, "n", 0), own)
+        rejection, after = try_eviction(self._templates.object(pod, "n", 0), own)
         changed = dict(zip(numbers, after, strict=True))
         return rejection, tuple([changed.get(number, status) for number, status in enumerate(statuses)])

@@ -13,14 +13,14 @@ import json
 from collections.abc import Generator, Sequence
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, resume, view_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, build_view, resume
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import Version
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOW, Counts, Memo
-from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE, Templates, for_node
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE, Templates, pin_to_node
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, collection_of
@@ -37,7 +37,7 @@ from kubeproof.impl.release import Release
 
 Objects = tuple[int, ...]
 """The numbers of a workload's objects: itself, then its ReplicaSets or ControllerRevisions."""
-CALL = 25
+CALL_EFFORT = 25
 """The effort of a call, apart from its pods and nodes."""
 KINDS = {RESOURCES[kind]: kind for kind in ("ReplicaSet", "ControllerRevision")}
 
@@ -112,14 +112,14 @@ class Controllers:
             "DaemonSet": daemon_set(self._pick),
             "Job": JOB,
         }
-        self.of_set = Memo(self._of_set)
+        self.of_set = Memo(self._plan_set)
         """Plans by workload, objects, the position of the object to reconcile, its pods, and their nodes if these matter."""
-        self.of_replica_set = Memo(self._of_replica_set)
+        self.of_replica_set = Memo(self._plan_replica_set)
         """Plans by workload, ReplicaSet, and its pods."""
-        self.of_deployment = Memo(self._of_deployment)
+        self.of_deployment = Memo(self._plan_deployment)
         """Plans by workload, objects, the statuses of its ReplicaSets, and the pods if it waits for them to terminate."""
 
-    def number(self, value: Json) -> int:
+    def intern(self, value: Json) -> int:
         """Intern an object and return its number. Fields that only report are dropped: versions, and most of the status."""
         metadata = value["metadata"] | {"resourceVersion": "1", "generation": 1}
         if value["kind"] == "Deployment":
@@ -131,13 +131,13 @@ class Controllers:
             self.objects.append(value)
         return number
 
-    def applied(self, workload: int, objects: Objects, version: Version) -> Objects:
+    def apply_version(self, workload: int, objects: Objects, version: Version) -> Objects:
         """Return a workload's objects after a version is applied. An autoscaler's replicas stay, unless the version sets them."""
         given = self._workloads[workload]
-        value = given.in_version(version)
+        value = given.build_version(version)
         if value is None:
             return ()
-        spec = value["spec"] | {"template": self._templates.abridged(value, version.number)}
+        spec = value["spec"] | {"template": self._templates.abridge(value, version.number)}
         if objects and version.number == 1 and given.reset is not None:
             spec["replicas"] = given.reset
         elif objects and given.limits and "replicas" in spec and not (version.number == 1 and given.sets_replicas):
@@ -146,42 +146,42 @@ class Controllers:
         if value["kind"] == "DaemonSet":
             metadata["annotations"] = {GENERATION: spec["template"]["spec"]["containers"][0]["name"]}
         status = self.objects[objects[0]]["status"] if objects else {}
-        return self.number(value | {"metadata": metadata, "spec": spec, "status": status}), *objects[1:]
+        return self.intern(value | {"metadata": metadata, "spec": spec, "status": status}), *objects[1:]
 
-    def with_spec(self, number: int, **fields: Any) -> int:
+    def patch_spec(self, number: int, **fields: Any) -> int:
         """Return the number of an object with some fields of its spec replaced."""
         value = self.objects[number]
-        return self.number(value | {"spec": value["spec"] | fields})
+        return self.intern(value | {"spec": value["spec"] | fields})
 
-    def of_daemon_set(self, workload: int, objects: Objects, pods: Sequence[tuple[int, str]], nodes: Sequence[Json]) -> Plan:
+    def plan_daemon_set(self, workload: int, objects: Objects, pods: Sequence[tuple[int, str]], nodes: Sequence[Json]) -> Plan:
         """Return the plan of a DaemonSet, whose controller reads all nodes."""
         values = [self._templates.object(pod, node, index) for index, (pod, node) in enumerate(pods)]
-        return self._reconciled(workload, [self.objects[number] for number in objects], 0, values, nodes)
+        return self._reconcile(workload, [self.objects[number] for number in objects], 0, values, nodes)
 
-    def _of_set(self, key: tuple[int, Objects, int, tuple[int, ...], tuple[int, ...]]) -> Plan:
+    def _plan_set(self, key: tuple[int, Objects, int, tuple[int, ...], tuple[int, ...]]) -> Plan:
         workload, objects, position, pods, nodes = key
         values = [self.objects[number] for number in objects]
         pod_objects = [
             self._templates.object(pod, f"n{nodes[index] if nodes else index}", index) for index, pod in enumerate(pods)
         ]
-        plan = self._reconciled(workload, values, position, pod_objects)
+        plan = self._reconcile(workload, values, position, pod_objects)
         if values[0]["kind"] == "StatefulSet" and not values[0]["spec"]["updateStrategy"].get("rollingUpdate"):
             # Without that field, the status says which pods come back with the old template.
             values[0] = values[0] | {"status": values[0]["status"] | {"currentReplicas": plan.status.get("currentReplicas", 0)}}
-            plan = self._reconciled(workload, values, position, pod_objects)
+            plan = self._reconcile(workload, values, position, pod_objects)
         return plan
 
-    def _of_replica_set(self, key: tuple[int, int, tuple[int, ...]]) -> Plan:
+    def _plan_replica_set(self, key: tuple[int, int, tuple[int, ...]]) -> Plan:
         workload, number, pods = key
-        return self._of_set((workload, (number,), 0, pods, ()))
+        return self._plan_set((workload, (number,), 0, pods, ()))
 
-    def _of_deployment(self, key: tuple[int, Objects, Counts, tuple[int, ...]]) -> Plan:
+    def _plan_deployment(self, key: tuple[int, Objects, Counts, tuple[int, ...]]) -> Plan:
         workload, objects, counts, pods = key
         values = [self.objects[number] for number in objects]
         for position, (replicas, available) in enumerate(counts, 1):
             status = {"replicas": replicas, "readyReplicas": available, "availableReplicas": available, "observedGeneration": 1}
             values[position] = values[position] | {"status": status}
-        return self._reconciled(workload, values, 0, [self._templates.object(pod, "n", index) for index, pod in enumerate(pods)])
+        return self._reconcile(workload, values, 0, [self._templates.object(pod, "n", index) for index, pod in enumerate(pods)])
 
     def _pick(self, candidates: Sequence[Any], count: int) -> Sequence[Any]:
         """Break a tie for a controller by taking the first candidates, and record that any others would do as well."""
@@ -189,15 +189,15 @@ class Controllers:
             self._ties.append((candidates, count))
         return candidates[:count]
 
-    def _reconciled(self, workload: int, values: list[Json], position: int, pods: list[Json], nodes: Sequence[Json] = ()) -> Plan:
-        self._effort.spend(CALL + 2 * len(pods) + len(nodes))
-        view = view_of([*values, *pods, *nodes], self._release)
+    def _reconcile(self, workload: int, values: list[Json], position: int, pods: list[Json], nodes: Sequence[Json] = ()) -> Plan:
+        self._effort.spend(CALL_EFFORT + 2 * len(pods) + len(nodes))
+        view = build_view([*values, *pods, *nodes], self._release)
         controller = self._by_kind[values[position]["kind"]]
         self._ties = []
         step = controller.reconcile(view, None, key_of(values[position]), NOW)
-        return self.planned(controller.name, step, workload, values, position, view, pods)
+        return self.record_plan(controller.name, step, workload, values, position, view, pods)
 
-    def planned(
+    def record_plan(
         self,
         actor: str,
         step: Generator[Any, Any, Any],
@@ -220,46 +220,46 @@ class Controllers:
             if request.method == "GET":
                 body = view.get(resource, (namespace, name))
             elif resource == PODS and request.method == "POST":
-                operations.append(self._creation(workload, values[position], body))
+                operations.append(self._record_creation(workload, values[position], body))
                 body = body | {"metadata": body["metadata"] | {"name": "", "creationTimestamp": timestamp(NOW)}}
             elif resource == PODS and request.method == "DELETE":
                 operations.append(Deletion(indexes[name]))
             elif request.method == "POST" and resource != PERSISTENT_VOLUME_CLAIMS:
-                body = _stored(KINDS[resource], namespace, body, len(values))
+                body = _add_server_fields(KINDS[resource], namespace, body, len(values))
                 values.append(body)
-                operations.append(Update(len(values) - 1, self.number(body), _creation_of(body)))
+                operations.append(Update(len(values) - 1, self.intern(body), _describe_creation(body)))
             elif request.method == "PUT" and resource not in (PODS, PERSISTENT_VOLUME_CLAIMS):
                 if request.path.endswith("/status"):
                     status = body["status"]
-                operations += self._updated(values, body)
+                operations += self._record_update(values, body)
             response = Response(200, body)
-        ties = [self._tie(candidates, count, operations, indexes) for candidates, count in self._ties]
+        ties = [self._extract_tie(candidates, count, operations, indexes) for candidates, count in self._ties]
         self._ties = []
         return Plan(actor, tuple(operations), tuple(ties), status)
 
-    def _creation(self, workload: int, owner: Json, body: Json) -> Creation:
+    def _record_creation(self, workload: int, owner: Json, body: Json) -> Creation:
         if owner["kind"] != "DaemonSet":
-            return Creation(self._templates.created(workload, owner, body))
+            return Creation(self._templates.intern_created(workload, owner, body))
         terms = body["spec"]["affinity"]["nodeAffinity"][REQUIRED]["nodeSelectorTerms"]
-        anywhere = body | {"spec": for_node(body["spec"], ANY_NODE)}
-        return Creation(self._templates.created(workload, owner, anywhere), terms[0]["matchFields"][0]["values"][0])
+        anywhere = body | {"spec": pin_to_node(body["spec"], ANY_NODE)}
+        return Creation(self._templates.intern_created(workload, owner, anywhere), terms[0]["matchFields"][0]["values"][0])
 
-    def _updated(self, values: list[Json], new: Json) -> list[Update]:
-        position = [ref_of(value) for value in values].index(ref_of(new))
+    def _record_update(self, values: list[Json], new: Json) -> list[Update]:
+        position = [make_ref(value) for value in values].index(make_ref(new))
         old = values[position]
         values[position] = new
-        if _kept(old) == _kept(new):
+        if _select_significant(old) == _select_significant(new):
             return []
         before, after = [value.get("spec", {}).get("replicas") for value in (old, new)]
         if before != after:
-            write = Write("scale", ref_of(new), before=before, after=after)
+            write = Write("scale", make_ref(new), before=before, after=after)
         else:
             write = Write(
-                "update", ref_of(new), detail="its current revision" if new["kind"] == "StatefulSet" else "its revision"
+                "update", make_ref(new), detail="its current revision" if new["kind"] == "StatefulSet" else "its revision"
             )
-        return [Update(position, self.number(new), write)]
+        return [Update(position, self.intern(new), write)]
 
-    def _tie(self, candidates: Sequence[Any], count: int, operations: list[Operation], indexes: dict[str, int]) -> Tie:
+    def _extract_tie(self, candidates: Sequence[Any], count: int, operations: list[Operation], indexes: dict[str, int]) -> Tie:
         """Move the operations on the picked candidates out of `operations`, into a tie among all candidates.
 
         Candidates are pods to delete, or the names of nodes for new pods.
@@ -275,22 +275,22 @@ class Controllers:
         return Tie(tuple(options), count)
 
 
-def _kept(value: Json) -> tuple[object, ...]:
+def _select_significant(value: Json) -> tuple[object, ...]:
     """Return the parts of an object that a controller may change, except for those that only report."""
     annotations = value["kind"] != "Deployment" and value["metadata"].get("annotations")
     return annotations, value.get("spec"), value.get("revision"), value.get("status", {}).get("currentRevision")
 
 
-def _stored(kind: str, namespace: str, body: Json, age: int) -> Json:
+def _add_server_fields(kind: str, namespace: str, body: Json, age: int) -> Json:
     added = {"namespace": namespace, "uid": body["metadata"]["name"], "generation": 1, "resourceVersion": "1"}
     metadata = body["metadata"] | added | {"creationTimestamp": timestamp(NOW - 1000 + age)}
     return body | {"apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "status": {"replicas": 0}}
 
 
-def _creation_of(value: Json) -> Write:
-    return Write("create", ref_of(value), after=value.get("spec", {}).get("replicas"))
+def _describe_creation(value: Json) -> Write:
+    return Write("create", make_ref(value), after=value.get("spec", {}).get("replicas"))
 
 
-def updated(objects: Objects, update: Update) -> Objects:
+def apply_update(objects: Objects, update: Update) -> Objects:
     """Return a workload's objects after an update."""
     return *objects[: update.position], update.object, *objects[update.position + 1 :]

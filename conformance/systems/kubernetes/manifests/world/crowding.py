@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import Capacity, Request, request_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import Capacity, Request, compute_request
 from kubeproof.conformance.systems.kubernetes.manifests.state import Hosts, Memo
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import Topology
 from kubeproof.impl.scheduler.framework import Decision, NodeInfo, PodInfo
@@ -61,7 +61,7 @@ class Crowding:
         self.mode = mode
         self._peak = peak
         self.doubts = Doubts()
-        self._costs = Memo(self._sorted_costs)
+        self._costs = Memo(self._compute_costs)
 
     def require_depth(self, hosts: Sequence[int], spare: int = 0) -> None:
         """Raise NeedsDepth unless each node whose exact capacity is ignored surely fits another pod."""
@@ -72,7 +72,7 @@ class Crowding:
             if topology.limited[topology.block_of[node]] and len(self._hosts.all[number].pods) >= topology.depth + spare:
                 raise NeedsDepth
 
-    def choices(self, pod: PodInfo, decision: Decision) -> tuple[list[NodeInfo], bool]:
+    def choose_nodes(self, pod: PodInfo, decision: Decision) -> tuple[list[NodeInfo], bool]:
         """Return the nodes to which a pod may go, and whether one of them certainly has capacity."""
         if self.mode == "merged":
             return [*decision.feasible], True
@@ -86,48 +86,48 @@ class Crowding:
             if not self._may_be_full(pod, reached):
                 return reached if self.mode == "widened" else tiers[0], True
             self.doubts.is_crowded = True
-        self._starves(pod)
+        self._note_starvation(pod)
         return (reached, False) if self.mode == "widened" else (tiers[0], True)
 
-    def without_node(self, pod: PodInfo, *, has_victims: bool, lacks_only_room: Callable[[], bool]) -> None:
+    def note_unschedulable(self, pod: PodInfo, *, has_victims: bool, lacks_only_room: Callable[[], bool]) -> None:
         """Note whether a pod that fits nowhere might preempt pods of other groups, or choose its victims because of them."""
         if self.mode == "merged":
             return
         if (has_victims and self._capacity.has_rivals) or (self._may_preempt(pod) and lacks_only_room()):
             self.doubts.is_entangled = True
 
-    def on_named_node(self, pod: PodInfo, node: NodeInfo) -> None:
+    def note_named_node(self, pod: PodInfo, node: NodeInfo) -> None:
         """Note whether other groups might make a kubelet reject a pod that names its node."""
         if self._capacity.has_rivals and self._may_be_full(pod, [node]):
             self.doubts.is_entangled = True
 
-    def require_room(self, pod: PodInfo, blocks: Sequence[int], present: int) -> None:
+    def require_capacity(self, pod: PodInfo, blocks: Sequence[int], present: int) -> None:
         """Raise NeedsNodes unless merged blocks that hold `present` pods of the group have capacity for another one.
 
         Terminating pods only delay it, unless it can preempt.
         """
-        request = request_of(pod)
+        request = compute_request(pod)
         capacity = self._capacity
-        own = capacity.weight([capacity.own_request], request) * (self._peak if self._may_preempt(pod) else present)
+        own = capacity.weigh([capacity.own_request], request) * (self._peak if self._may_preempt(pod) else present)
         if sum(max(0, cost) for block in blocks for cost in self._costs[block, request]) <= capacity.rival_weight[request] + own:
             raise NeedsNodes
 
     def _may_preempt(self, pod: PodInfo) -> bool:
         return self._capacity.outranks_others(pod.priority) and pod.spec.get("preemptionPolicy") != "Never"
 
-    def _starves(self, pod: PodInfo) -> None:
+    def _note_starvation(self, pod: PodInfo) -> None:
         self.doubts.is_starved = True
         self.doubts.is_entangled |= self._may_preempt(pod)
 
     def _may_be_full(self, pod: PodInfo, nodes: Sequence[NodeInfo]) -> bool:
         """Whether rivals can fill all these nodes. By symmetry they may be any nodes of their blocks, so the cheapest count."""
-        request = request_of(pod)
+        request = compute_request(pod)
         capacity = self._capacity
         topology = self._topology
         taken: dict[int, list[float]] = {}
         for node in nodes:
             block = topology.block_of[topology.number[node.name]]
-            taken.setdefault(block, []).append(capacity.weight(map(request_of, node.pods), request) if node.pods else 0)
+            taken.setdefault(block, []).append(capacity.weigh(map(compute_request, node.pods), request) if node.pods else 0)
         cost = sum(
             max(0, node_cost - own)
             for block, weights in taken.items()
@@ -135,7 +135,7 @@ class Crowding:
         )
         return cost <= capacity.rival_weight[request]
 
-    def _sorted_costs(self, key: tuple[int, Request]) -> list[float]:
+    def _compute_costs(self, key: tuple[int, Request]) -> list[float]:
         """Return the sorted costs of a block's nodes. It may stand for any of its twins, so the lowest costs count."""
         block, request = key
         topology = self._topology

@@ -1,7 +1,7 @@
 """Determines which Services are down in a search state, and which requests fail because of that.
 
 `Endpoints` derives from a state's pods whether a Service has an endpoint that responds. Readiness probes that depend on a
-Service use this (`steps/probing.py`). So does `Gates`, which models admission webhooks with `failurePolicy: Fail`: while a
+Service use this (`steps/probing.py`). So does `WebhookGates`, which models admission webhooks with `failurePolicy: Fail`: while a
 webhook's Service is down, it rejects the requests that it intercepts.
 """
 
@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     State,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, Templates
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 
 class Endpoints:
@@ -31,7 +31,7 @@ class Endpoints:
         self._services = group.services
         self._templates = templates
         self._hosts = hosts
-        self._numbers = {ref_of(service): number for number, service in enumerate(group.services)}
+        self._numbers = {make_ref(service): number for number, service in enumerate(group.services)}
         self._served = Memo(self._find_served)
 
     def is_down(self, state: State, service: Ref | None) -> bool:
@@ -45,7 +45,7 @@ class Endpoints:
         if phase >= DEAD:
             return served
         for pod in pods:
-            template = self._templates.of(pod)
+            template = self._templates.get(pod)
             if pod & PHASE in (READY, AVAILABLE):
                 served.update(template.services)
             elif pod & PHASE == UNREADY and template.final == AVAILABLE:  # It works, and only waits for others.
@@ -55,7 +55,7 @@ class Endpoints:
         return served
 
 
-class Gates:
+class WebhookGates:
     """The webhooks of a group.
 
     An installation that another event follows is not held up by them: installers register webhooks last, and one that

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Gr
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import Needs, find_needs
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import NO_OBSTACLES, Obstacles, find_obstacles
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, get_pod_template
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     COMPLETED,
@@ -36,7 +36,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     UNREADY,
     State,
 )
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.client.times import timestamp
@@ -99,22 +99,22 @@ class Templates:
         self._numbers: dict[tuple[int, str], int] = {}
         self._stuck: dict[tuple[int, int], int] = {}
         self._sources: dict[str, tuple[Json, int]] = {}
-        self.object = cache(self._object)
+        self.object = cache(self._build_object)
 
-    def of(self, pod: int) -> Template:
+    def get(self, pod: int) -> Template:
         """Return the template of a pod."""
         return self.all[pod >> TEMPLATE]
 
     def get_obstacles(self, state: State, pod: int) -> Obstacles:
         """Return what keeps a pod from running in a state."""
-        return self.of(pod).obstacles if state.is_pruned else NO_OBSTACLES
+        return self.get(pod).obstacles if state.is_pruned else NO_OBSTACLES
 
-    def abridged(self, value: Json, revision: int) -> Json:
+    def abridge(self, value: Json, revision: int) -> Json:
         """Return a workload's pod template with a digest, as the container's name, in place of what its controller only
         copies.
         """
-        template = template_of(value)
-        digest = sha256(json.dumps([ref_of(value), template], sort_keys=True).encode()).hexdigest()[:16]
+        template = get_pod_template(value)
+        digest = sha256(json.dumps([make_ref(value), template], sort_keys=True).encode()).hexdigest()[:16]
         self._sources.setdefault(digest, (template, revision))
         spec = {name: template["spec"][name] for name in READ_BY_CONTROLLER.get(value["kind"], ()) if name in template["spec"]}
         return {
@@ -122,78 +122,78 @@ class Templates:
             "spec": spec | {"containers": [{"name": digest}]},
         }
 
-    def unabridged(self, value: Json) -> Json:
-        """Restore in a template or pod everything that `abridged` has omitted."""
-        template, _ = self._sources[source_of(value)]
+    def expand(self, value: Json) -> Json:
+        """Restore in a template or pod everything that `abridge` has omitted."""
+        template, _ = self._sources[get_template_digest(value)]
         annotations = (template["metadata"].get("annotations") or {}) | (value["metadata"].get("annotations") or {})
         spec = template["spec"] | value["spec"] | {"containers": template["spec"]["containers"]}
         return {"metadata": value["metadata"] | ({"annotations": annotations} if annotations else {}), "spec": spec}
 
-    def created(self, workload: int, owner: Json, body: Json) -> int:
+    def intern_created(self, workload: int, owner: Json, body: Json) -> int:
         """Return the pending pod that a controller creates with this request body."""
         key = workload, json.dumps(body)
         if key not in self._numbers:
             namespace = owner["metadata"]["namespace"]
             api = self._inventory.api
-            whole = self.unabridged(body)
-            admitted = api.admitted(namespace, whole)
+            whole = self.expand(body)
+            admitted = api.admit(namespace, whole)
             pod = whole | {"metadata": whole["metadata"] | {"namespace": namespace}} if isinstance(admitted, str) else admitted
-            template = self._template(workload, pod, whole, owner, source_of(body))
-            rejection = admitted if isinstance(admitted, str) else api.quota_rejection(PODS, namespace, whole, ())
+            template = self._build_template(workload, pod, whole, owner, get_template_digest(body))
+            rejection = admitted if isinstance(admitted, str) else api.find_quota_rejection(PODS, namespace, whole, ())
             self._numbers[key] = self._add(replace(template, rejection=rejection or template.rejection))
         return self._numbers[key]
 
-    def bare(self, workload: int, pod: Json) -> int:
+    def intern_bare(self, workload: int, pod: Json) -> int:
         """Return the pending pod for an object that no modelled controller owns."""
         key = workload, ""
         if key not in self._numbers:
             owners = [owner["kind"] for owner in pod["metadata"].get("ownerReferences") or ()]
-            metadata = template_of(pod)["metadata"] | {name: pod["metadata"][name] for name in ("name", "namespace")}
+            metadata = get_pod_template(pod)["metadata"] | {name: pod["metadata"][name] for name in ("name", "namespace")}
             own = {"metadata": metadata, "spec": pod["spec"]}
-            template = self._template(workload, own, own, None, "")
+            template = self._build_template(workload, own, own, None, "")
             self._numbers[key] = self._add(replace(template, is_daemon="DaemonSet" in owners or "Node" in owners))
         return self._numbers[key]
 
-    def stuck(self, pod: int, phase: int) -> int:
+    def make_stuck(self, pod: int, phase: int) -> int:
         """Return a variant of a pod that stays in a phase permanently."""
         if (pod, phase) not in self._stuck:
-            self._stuck[pod, phase] = self._add(replace(self.of(pod), final=phase)) | phase
+            self._stuck[pod, phase] = self._add(replace(self.get(pod), final=phase)) | phase
         return self._stuck[pod, phase]
 
-    def _object(self, pod: int, node: str, index: int) -> Json:
+    def _build_object(self, pod: int, node: str, index: int) -> Json:
         """Return a pod as an API object for controllers and the scheduler. `index` distinguishes equal pods."""
-        template = self.of(pod)
+        template = self.get(pod)
         phase = pod & PHASE
         name = template.name or f"{pod}/{node}/{index}"
         metadata = template.pod["metadata"] | {"name": name, "uid": name, "resourceVersion": "1", "creationTimestamp": LONG_AGO}
         spec = template.pod["spec"]
         if template.is_daemon and template.owner:
-            spec = for_node(spec, node)
+            spec = pin_to_node(spec, node)
         if phase >= STARTING and node:
             spec = spec | {"nodeName": node}
         if phase in (TERMINATING, PREEMPTED):
             metadata |= {"deletionTimestamp": timestamp(NOW + GRACE_S), "deletionGracePeriodSeconds": GRACE_S}
             metadata.pop("finalizers", None)  # so that a Job does not count a disruption as a failure
-        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": _status(phase, node)}
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": _build_status(phase, node)}
 
     def _add(self, template: Template) -> int:
         self.all.append(template)
         return (len(self.all) - 1) << TEMPLATE
 
-    def _template(self, workload: int, pod: Json, body: Json, owner: Json | None, source: str) -> Template:
+    def _build_template(self, workload: int, pod: Json, body: Json, owner: Json | None, source: str) -> Template:
         group = self._group
         storage = self._inventory.storage
         info = PodInfo(pod | {"metadata": pod["metadata"] | {"name": "any"}})
         kind = group.workloads[workload].ref.kind
-        claims = tuple([storage.number(info.namespace, name) for name in claim_names(info)])
+        claims = tuple([storage.number_claim(info.namespace, name) for name in claim_names(info)])
         # The pod of a CronJob or a hook serves nothing, and must not hide an outage.
         served = () if group.workloads[workload].is_recurring else group.services
         services = [(service, {"matchLabels": service["spec"]["selector"]}) for service in served]
         former_services: list[tuple[Json, Json | None]] = []
         for service in served:
-            labels = self._inventory.old_selectors.get(ref_of(service))
+            labels = self._inventory.old_selectors.get(make_ref(service))
             former_services.append((service, {"matchLabels": labels} if labels else None))
-        former_budgets = [(budget, self._inventory.former_selectors.get(ref_of(budget))) for budget in group.budgets]
+        former_budgets = [(budget, self._inventory.former_selectors.get(make_ref(budget))) for budget in group.budgets]
         volumes = [volume for volume in pod["spec"].get("volumes") or () if "ephemeral" not in volume]
         spec = {name: value for name, value in pod["spec"].items() if name not in LEFT_OUT} | {"volumes": volumes}
         return Template(
@@ -205,37 +205,39 @@ class Templates:
             revision=self._sources[source][1] if source else 0,
             name=body["metadata"].get("name", ""),
             node_name=info.node_name,
-            final=COMPLETED if kind in ("Job", "CronJob") else _final_phase(info),
+            final=COMPLETED if kind in ("Job", "CronJob") else _predict_final_phase(info),
             waits_to_be_available=bool(owner and owner["spec"].get("minReadySeconds")),
             is_daemon=kind == "DaemonSet",
             claims=claims,
-            services=tuple([number for number in _selecting(services, info) if self._has_ports(group.services[number], pod)]),
-            former_services=_selecting(former_services, info),
-            budgets=_selecting([(budget, budget["spec"].get("selector")) for budget in group.budgets], info),
+            services=tuple(
+                [number for number in _find_selecting(services, info) if self._has_ports(group.services[number], pod)]
+            ),
+            former_services=_find_selecting(former_services, info),
+            budgets=_find_selecting([(budget, budget["spec"].get("selector")) for budget in group.budgets], info),
             needs=find_needs(group.workloads[workload].versions[-1], body),
             rejection=next(filter(None, [storage.claims[claim].rejection for claim in claims]), ""),
             obstacles=find_obstacles(self._inventory.problem.change.missing, info.namespace, body["spec"]),
-            former_budgets=_selecting(former_budgets, info),
+            former_budgets=_find_selecting(former_budgets, info),
         )
 
     def _has_ports(self, service: Json, pod: Json) -> bool:
-        rerouting = self._inventory.reroutings.get(ref_of(service))
+        rerouting = self._inventory.reroutings.get(make_ref(service))
         return rerouting is None or rerouting.serves(pod)
 
 
-def source_of(value: Json) -> str:
+def get_template_digest(value: Json) -> str:
     """Return the digest in an abridged template, or in a pod that was made from one."""
     return str(value["spec"]["containers"][0]["name"])
 
 
-def for_node(spec: Json, node: str) -> Json:
+def pin_to_node(spec: Json, node: str) -> Json:
     """Return the spec of a DaemonSet's pod with its node affinity set to another node."""
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}]
     node_affinity = spec["affinity"]["nodeAffinity"] | {REQUIRED: {"nodeSelectorTerms": terms}}
     return spec | {"affinity": spec["affinity"] | {"nodeAffinity": node_affinity}}
 
 
-def _selecting(selectors: Sequence[tuple[Json, Json | None]], pod: PodInfo) -> tuple[int, ...]:
+def _find_selecting(selectors: Sequence[tuple[Json, Json | None]], pod: PodInfo) -> tuple[int, ...]:
     """Return the indexes of the objects whose selector matches a pod in their namespace."""
     numbers = []
     for number, (value, selector) in enumerate(selectors):
@@ -244,14 +246,14 @@ def _selecting(selectors: Sequence[tuple[Json, Json | None]], pod: PodInfo) -> t
     return tuple(numbers)
 
 
-def _final_phase(pod: PodInfo) -> int:
+def _predict_final_phase(pod: PodInfo) -> int:
     behaviours = [behaviour(container["image"]) for container in pod.spec["containers"]]
     if not all(container.starts for container in behaviours):
         return STARTING
     return AVAILABLE if all(container.is_ready for container in behaviours) and NEVER_READY not in pod.annotations else UNREADY
 
 
-def _status(phase: int, node: str) -> Json:
+def _build_status(phase: int, node: str) -> Json:
     since = timestamp(NOW) if phase == READY else LONG_AGO
     conditions = [{"type": "Ready", "status": str(phase in (READY, AVAILABLE)), "lastTransitionTime": since}]
     if phase == PREEMPTED:

@@ -4,7 +4,7 @@ A workload usually does not care which of ten identical nodes it runs on. The no
 capacity limit of the searched group tells apart form a *block*. Zones that consist of equal blocks are interchangeable too, and
 their corresponding blocks are *twins*.
 
-`Topology.canonical` sorts the contents of the nodes within each block, and then the interchangeable zones, so that symmetric
+`Topology.canonicalize` sorts the contents of the nodes within each block, and then the interchangeable zones, so that symmetric
 states become equal. In a *merged* topology, which over-approximates, each block is collapsed into one node of unlimited
 capacity.
 """
@@ -32,7 +32,7 @@ from kubeproof.impl.controllers.node_taints import PREFIX
 from kubeproof.impl.scheduler.framework import ObjectInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 
-AS_SEEN = {UP: UP, DEAD: UP, DRAINING: CORDONED, UPGRADING: CORDONED, CORDONED: CORDONED, UNREACHABLE: UNREACHABLE}
+VISIBLE_PHASE = {UP: UP, DEAD: UP, DRAINING: CORDONED, UPGRADING: CORDONED, CORDONED: CORDONED, UNREACHABLE: UNREACHABLE}
 """For each phase of a node, what components can tell from its Node object."""
 TAINTS = {
     UP: (),
@@ -61,7 +61,7 @@ class Topology:
         self._capacity = capacity
         self._likeness = likeness
         self._is_hostname_unique = len({node["metadata"]["labels"][HOSTNAME] for node in nodes}) == len(nodes)
-        keyed = [(self._zone(node), self._kind(node, number), number) for number, node in enumerate(nodes)]
+        keyed = [(self._get_zone(node), self._classify(node, number), number) for number, node in enumerate(nodes)]
         self.nodes: list[Json] = []
         self.members: list[list[str]] = []
         """The names of the nodes of each block."""
@@ -74,29 +74,29 @@ class Topology:
             block = [nodes[number] for _, _, number in keys]
             shapes[zone].append((kind, self._add(block, self.zones.index(zone))))
         self.names = [node["metadata"]["name"] for node in self.nodes]
-        self._blocks = [span for span in _spans(self.block_of) if span.stop - span.start > 1]
-        self._alike = self._alike_zones(shapes)
-        self.twins = self._twins()
+        self._blocks = [span for span in _find_spans(self.block_of) if span.stop - span.start > 1]
+        self._alike = self._group_equal_zones(shapes)
+        self.twins = self._find_twins()
         """For each block those with which it may change places, itself included."""
-        self.infos: Memo[tuple[int, int], ObjectInfo] = Memo(self._info)
+        self.infos: Memo[tuple[int, int], ObjectInfo] = Memo(self._build_node)
         """The Node by its number and its phase."""
-        differs = {twins[0]: self._differ_in_room(twins) for block, twins in enumerate(self.twins) if twins[0] == block}
+        differs = {twins[0]: self._differ_in_capacity(twins) for block, twins in enumerate(self.twins) if twins[0] == block}
         self.limited = [differs[twins[0]] for twins in self.twins]
         """For each block whether its nodes are equal only as long as none holds more than `depth` pods."""
         self.depth = likeness.depth
 
-    def sorted_in_blocks(self, values: Sequence[int]) -> list[int]:
+    def sort_in_blocks(self, values: Sequence[int]) -> list[int]:
         """Sort a list with one value per node within each block."""
         ordered = [*values]
         for span in self._blocks:
             ordered[span] = sorted(ordered[span])
         return ordered
 
-    def canonical(self, state: State) -> State:
+    def canonicalize(self, state: State) -> State:
         """Return the representative of all states that are symmetric to this one."""
         if not self._blocks and not self._alike:
             return state
-        nodes = self.sorted_in_blocks(state.nodes)
+        nodes = self.sort_in_blocks(state.nodes)
         zones = [*state.zones]
         for alike in self._alike:
             contents = sorted([(nodes[span], zones[zone]) for zone, span in alike])
@@ -105,7 +105,7 @@ class Topology:
                 zones[zone] = claims
         return State(tuple(nodes), state.waiting, state.workloads, tuple(zones), *state[4:])
 
-    def distinct(self, state: State) -> list[int]:
+    def list_representatives(self, state: State) -> list[int]:
         """Return one node, the first, for each combination of block and contents."""
         last = len(state.nodes) - 1
         # The nodes are visited in reverse, so that the first one overwrites the others.
@@ -122,10 +122,10 @@ class Topology:
         self.members.append(names)
         return len(kept)
 
-    def _zone(self, node: Json) -> str:
+    def _get_zone(self, node: Json) -> str:
         return str(node["metadata"]["labels"].get(ZONE, "")) if self._likeness.has_zones else ""
 
-    def _kind(self, node: Json, number: int) -> str:
+    def _classify(self, node: Json, number: int) -> str:
         """Return a key that is equal for the nodes of a zone that the group cannot tell apart."""
         words = self._likeness.words
         name = node["metadata"]["name"]
@@ -138,33 +138,33 @@ class Topology:
         relevant = {key: value for key, value in labels.items() if key in words and key not in (HOSTNAME, ZONE)}
         taints = sorted([(taint["key"], taint.get("value", ""), taint["effect"]) for taint in node["spec"].get("taints") or ()])
         condition = [bool(node["spec"].get("unschedulable")), is_down(node), node["status"].get("declaredFeatures")]
-        return json.dumps([relevant, taints, condition, self._size(name)], sort_keys=True)
+        return json.dumps([relevant, taints, condition, self._classify_capacity(name)], sort_keys=True)
 
-    def _size(self, name: str) -> object:
+    def _classify_capacity(self, name: str) -> object:
         """Return what distinguishes a node's capacity, or None if it is large enough not to matter."""
-        slots = self._capacity.slots(name)
+        slots = self._capacity.count_slots(name)
         if self._likeness.is_merged or slots >= self._likeness.depth:
             return None
-        return slots if self._capacity.has_equal_requests else self._free(name)
+        return slots if self._capacity.has_equal_requests else self._list_free(name)
 
-    def _free(self, name: str) -> list[int]:
+    def _list_free(self, name: str) -> list[int]:
         return [self._capacity.free[name].get(resource, 0) for resource, _ in self._capacity.own_request]
 
-    def _differ_in_room(self, blocks: Sequence[int]) -> bool:
+    def _differ_in_capacity(self, blocks: Sequence[int]) -> bool:
         names = [name for block in blocks for name in self.members[block]]
-        if self._likeness.is_merged or self._size(names[0]) is not None:
+        if self._likeness.is_merged or self._classify_capacity(names[0]) is not None:
             return False
-        return len({tuple(self._free(name)) for name in names}) > 1
+        return len({tuple(self._list_free(name)) for name in names}) > 1
 
-    def _alike_zones(self, shapes: dict[str, list[tuple[str, int]]]) -> list[list[tuple[int, slice]]]:
+    def _group_equal_zones(self, shapes: dict[str, list[tuple[str, int]]]) -> list[list[tuple[int, slice]]]:
         words = self._likeness.words
         classes: dict[object, list[tuple[int, slice]]] = {}
-        for number, (zone, span) in enumerate(zip(self.zones, _spans(self.zone_of), strict=True)):
+        for number, (zone, span) in enumerate(zip(self.zones, _find_spans(self.zone_of), strict=True)):
             is_named = words is None or not zone or zone in words
             classes.setdefault(zone if is_named else tuple(shapes[zone]), []).append((number, span))
         return [members for members in classes.values() if len(members) > 1]
 
-    def _twins(self) -> list[list[int]]:
+    def _find_twins(self) -> list[list[int]]:
         twins = [[block] for block in range(len(self.members))]
         for alike in self._alike:
             for blocks in zip(*[sorted({*self.block_of[span]}) for _, span in alike], strict=True):
@@ -173,10 +173,10 @@ class Topology:
                     twins[block] = shared
         return twins
 
-    def _info(self, key: tuple[int, int]) -> ObjectInfo:
+    def _build_node(self, key: tuple[int, int]) -> ObjectInfo:
         number, phase = key
         node = self.nodes[number]
-        visible = AS_SEEN[phase]
+        visible = VISIBLE_PHASE[phase]
         taints = [
             *(node["spec"].get("taints") or ()),
             *[{"key": PREFIX + key, "effect": effect} for key, effect in TAINTS[visible]],
@@ -194,19 +194,19 @@ def is_down(node: Json) -> bool:
     return any(each["type"] == "Ready" and each["status"] != "True" for each in node["status"].get("conditions") or ())
 
 
-def words_in(value: Any) -> Iterator[str]:
+def iter_strings(value: Any) -> Iterator[str]:
     """Yield all keys and strings of a JSON value."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, dict):
         yield from value
-        yield from words_in([*value.values()])
+        yield from iter_strings([*value.values()])
     elif isinstance(value, list):
         for item in value:
-            yield from words_in(item)
+            yield from iter_strings(item)
 
 
-def _spans(values: Sequence[int]) -> Iterator[slice]:
+def _find_spans(values: Sequence[int]) -> Iterator[slice]:
     """Yield a slice for each run of equal values."""
     start = 0
     for _, run in groupby(values):

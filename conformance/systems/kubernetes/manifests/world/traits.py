@@ -16,13 +16,13 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import DELETE_POD
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, FAULTS, Stage
-from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, iter_strings
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.daemon_pods import REQUIRED
@@ -35,7 +35,7 @@ from kubeproof.impl.scheduler.plugins.node_ports import host_ports
 from kubeproof.impl.scheduler.plugins.node_selectors import node_affinity
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME, constraints_of
 
-ABOUT_PLACES = re.compile(r"(?i)node|topology|[\"']no[\"']")
+MENTIONS_NODES = re.compile(r"(?i)node|topology|[\"']no[\"']")
 """An invariant that has none of these words cannot tell nodes apart. `no` is short for nodes."""
 
 
@@ -70,10 +70,10 @@ class Traits:
         self._pods = [pod for workload in group.workloads for pod in inventory.samples[workload]]
         self._kinds = {workload.ref.kind for workload in group.workloads}
         self._events = {event for stage in stages for event in stage.events}
-        self._claims = sorted({number for workload in group.workloads for number in claims_of(inventory, workload)})
+        self._claims = sorted({number for workload in group.workloads for number in list_claims(inventory, workload)})
         self._invariants = inventory.problem.invariants
         self.preempts = len({pod.priority for pod in self._pods}) > 1
-        self.peak = sum(workload.peak(stages) for workload in group.workloads)
+        self.peak = sum(workload.count_peak_pods(stages) for workload in group.workloads)
         self._names_nodes = any(
             pod.node_name
             for workload in group.workloads
@@ -81,27 +81,27 @@ class Traits:
             for pod in inventory.samples[workload]
         )
         self._has_expiring_taints = any(taints_of(node, "NoExecute") or is_down(node) for node in inventory.nodes)
-        self._hard_keys = {key for pod in self._pods for key in _hard_topology_keys(pod)}
+        self._hard_keys = {key for pod in self._pods for key in _list_hard_topology_keys(pod)}
         self.relates_pods = bool(self._hard_keys)
         """Whether a hard rule counts other pods."""
         self._excludes_on_node = any(host_ports(pod) or _has_disks(pod) for pod in self._pods)
 
-    def words(self, *, is_hard_only: bool) -> set[str] | None:
+    def collect_node_words(self, *, is_hard_only: bool) -> set[str] | None:
         """Return the label keys, values and names by which the group may tell nodes apart, or None if it may use anything."""
-        if any(ABOUT_PLACES.search(invariant.expression) for invariant in self._invariants):
+        if any(MENTIONS_NODES.search(invariant.expression) for invariant in self._invariants):
             return None
-        rules: list[object] = [[*_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
+        rules: list[object] = [[*_list_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
         rules += [pod.node_name for pod in self._pods if self._names_nodes]
         storage = self._inventory.storage
         for claim in [storage.claims[number] for number in self._claims]:
             volume = storage.volumes.get(claim.object["spec"].get("volumeName", ""))
-            candidates = [volume] if volume else storage.free_volumes(claim)
+            candidates = [volume] if volume else storage.find_free_volumes(claim)
             for candidate in candidates:
                 labels = candidate["metadata"].get("labels") or {}
                 zones = [part for text in labels.values() for part in text.split("__")]  # A zone label may list several.
                 rules += [candidate["spec"].get("nodeAffinity"), labels, zones]
             rules.append(storage.classes.get(storage_class(claim.object), {}).get("allowedTopologies"))
-        return {*words_in(rules)}
+        return {*iter_strings(rules)}
 
     def has_zones(self, words: set[str] | None, *, is_scored: bool) -> bool:
         """Whether it matters which nodes share a zone. Scores spread all pods but those of DaemonSets over zones."""
@@ -119,19 +119,19 @@ class Traits:
         return has_affinity or recreates or is_counted or self._excludes_on_node or self.preempts or bool(self._claims)
 
     @property
-    def terminating_takes_room(self) -> bool:
+    def terminating_takes_capacity(self) -> bool:
         """Whether a terminating pod may keep another one off a usable node."""
         is_replaced = any(stage.versions or "scale" in stage.events for stage in self._stages)
         if not is_replaced or self._capacity.is_ample:
             return False
-        return self._capacity.has_rivals or any(self._capacity.slots(name) < self.peak for name in self._capacity.free)
+        return self._capacity.has_rivals or any(self._capacity.count_slots(name) < self.peak for name in self._capacity.free)
 
     @property
     def can_merge(self) -> bool:
         """Whether only capacity and scores depend on which of two equal nodes a pod is on."""
         is_placed_freely = not (self._excludes_on_node or self._claims or self._names_nodes or HOSTNAME in self._hard_keys)
         is_quiet = not (self._events & {*FAULTS, "failover"} or self._has_expiring_taints or self.preempts)
-        words = self.words(is_hard_only=True)
+        words = self.collect_node_words(is_hard_only=True)
         return is_placed_freely and is_quiet and not self._kinds & {"DaemonSet", "Pod"} and words is not None
 
     @property
@@ -163,7 +163,7 @@ class Traits:
         inventory = self._inventory
         if any(workload.reset is not None for workload in self._group.workloads):
             return True
-        if any(ref_of(budget) in inventory.former_selectors for budget in self._group.budgets):
+        if any(make_ref(budget) in inventory.former_selectors for budget in self._group.budgets):
             return True
         missing = inventory.problem.change.missing
         if self._claims and any(removed.reference.target.kind == "PersistentVolumeClaim" for removed in missing):
@@ -184,20 +184,20 @@ class Traits:
     def _has_plain_claims(self) -> bool:
         """Whether each volume is provisioned where its only pod is, or can be used by all pods concurrently."""
         storage = self._inventory.storage
-        shared = {storage.number(pod.namespace, name) for pod in self._pods for name in claim_names(pod)}
+        shared = {storage.number_claim(pod.namespace, name) for pod in self._pods for name in claim_names(pod)}
         for number in self._claims:
             claim = storage.claims[number]
-            if claim.is_immediate or claim.reach == "two zones" or storage.free_volumes(claim):
+            if claim.is_immediate or claim.reach == "two zones" or storage.find_free_volumes(claim):
                 return False
             if number in shared and (claim.is_attached or claim.reach != "anywhere"):
                 return False
             if number not in shared and claim.object["spec"].get("volumeName"):
                 return False
         # Claims that are given may differ from those that the StatefulSet would create.
-        given = {storage.number(*key_of(value)) for value in self._inventory.of_kind("PersistentVolumeClaim")}
+        given = {storage.number_claim(*key_of(value)) for value in self._inventory.list_kind("PersistentVolumeClaim")}
         return given.intersection(self._claims) <= shared
 
-    def creates_at_once(self, stage: Stage) -> bool:
+    def can_create_immediately(self, stage: Stage) -> bool:
         """Whether the moment at which a ReplicaSet creates a pod cannot matter: the pod may just as well stay pending.
 
         Only quotas count pending pods, and budgets that add up the replicas of several workloads.
@@ -210,7 +210,7 @@ class Traits:
 
         Then a pod that becomes ready, and a controller that creates one, only enable steps that could be postponed anyway.
         """
-        is_settled = not any(len({*_revisions(workload.pods)}) > 1 for workload in self._group.workloads)
+        is_settled = not any(len({*_list_revisions(workload.pods)}) > 1 for workload in self._group.workloads)
         if not stage.events:
             is_simple = not any(workload.pods for workload in self._group.workloads)
         else:
@@ -222,7 +222,7 @@ class Traits:
         is_free = not (self.preempts or shares_claims or self._names_nodes or self._has_expiring_taints)
         return is_settled and is_simple and is_free and self._is_unobserved(stage)
 
-    def binds_at_once(self, stage: Stage, *, is_merged: bool) -> bool:
+    def can_bind_immediately(self, stage: Stage, *, is_merged: bool) -> bool:
         """Whether no pod can influence where another one goes, and nothing else depends on its node."""
         if not self._is_unobserved(stage) or self._hard_keys:
             return False
@@ -241,7 +241,7 @@ class Traits:
         return not stage.events or not (self._invariants or "failover" in stage.events)
 
 
-def _revisions(pods: tuple[Json, ...]) -> Iterator[object]:
+def _list_revisions(pods: tuple[Json, ...]) -> Iterator[object]:
     for pod in pods:
         labels = pod["metadata"].get("labels") or {}
         yield labels.get("pod-template-hash"), labels.get("controller-revision-hash")
@@ -250,7 +250,7 @@ def _revisions(pods: tuple[Json, ...]) -> Iterator[object]:
 def _has_plain_rules(pod: PodInfo) -> bool:
     """Whether no rule names single pods, and no hard one relates pods but by spreading them or by keeping them off a node."""
     affinity = affinity_of(pod)
-    words = {*words_in([pod.spec.get("affinity"), pod.spec.get("topologySpreadConstraints")])}
+    words = {*iter_strings([pod.spec.get("affinity"), pod.spec.get("topologySpreadConstraints")])}
     is_apart = all(term.key == HOSTNAME for term in affinity.required_anti)
     return is_apart and not affinity.required and words.isdisjoint((NAME_LABEL, ORDINAL_LABEL))
 
@@ -259,15 +259,15 @@ def _has_disks(pod: PodInfo) -> bool:
     return any(kind in volume for volume in pod.spec.get("volumes") or () for kind in DISKS)
 
 
-def _hard_topology_keys(pod: PodInfo) -> Iterator[str]:
+def _list_hard_topology_keys(pod: PodInfo) -> Iterator[str]:
     affinity = affinity_of(pod)
     yield from [term.key for term in (*affinity.required, *affinity.required_anti)]
     yield from [constraint.key for constraint in constraints_of(pod, "DoNotSchedule")]
 
 
-def _node_rules(pod: PodInfo, *, is_hard_only: bool) -> Iterator[object]:
+def _list_node_rules(pod: PodInfo, *, is_hard_only: bool) -> Iterator[object]:
     yield pod.spec.get("nodeSelector")
-    yield [*_hard_topology_keys(pod)]
+    yield [*_list_hard_topology_keys(pod)]
     yield node_affinity(pod).get(REQUIRED) if is_hard_only else node_affinity(pod)
     if not is_hard_only:
         yield [term.key for term, _ in affinity_of(pod).preferred]

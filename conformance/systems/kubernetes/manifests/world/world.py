@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     COMPLETED,
     DEAD,
-    GONE,
+    NO_POD,
     PHASE,
     STARTING,
     TERMINATING,
@@ -32,17 +32,17 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Memo,
     PodChange,
     State,
-    in_phase,
+    change_phase,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.budgets import Budgets
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Controllers
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Crowding, Mode
-from kubeproof.conformance.systems.kubernetes.manifests.world.endpoints import Endpoints, Gates
+from kubeproof.conformance.systems.kubernetes.manifests.world.endpoints import Endpoints, WebhookGates
 from kubeproof.conformance.systems.kubernetes.manifests.world.scheduling import Scheduling
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Templates
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import Likeness, Topology
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions, Traits
-from kubeproof.conformance.systems.kubernetes.objects.references import ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.controllers.taint_eviction import tolerance_s
 
@@ -65,7 +65,7 @@ class Scope:
     def __init__(self, cluster: Cluster, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> None:
         self.inventory = cluster.inventory
         self.stages = stages
-        self.group = cluster.relations.group(workloads, stages)
+        self.group = cluster.relations.build_group(workloads, stages)
         self.capacity = Capacity(cluster.demand, workloads, stages)
         self.traits = Traits(cluster.inventory, self.group, stages, self.capacity)
         pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
@@ -83,7 +83,7 @@ class World:
         self.group = group = scope.group
         self.traits = traits = scope.traits
         self.is_merged = is_merged = mode == "merged"
-        words = traits.words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
+        words = traits.collect_node_words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
         has_zones = traits.has_zones(words, is_scored=not is_merged and inventory.problem.scores != "any")
         self.topology = Topology(
             inventory.nodes, scope.capacity, Likeness(words, has_zones, depth or scope.first_depth, is_merged)
@@ -91,17 +91,17 @@ class World:
         self.hosts = Hosts()
         self.templates = Templates(inventory, group)
         self.endpoints = Endpoints(group, self.templates, self.hosts)
-        self.gates = Gates(inventory, group, self.endpoints, is_only_installed=len(scope.stages) == 1)
+        self.gates = WebhookGates(inventory, group, self.endpoints, is_only_installed=len(scope.stages) == 1)
         self.controllers = Controllers(group.workloads, self.templates, effort, inventory.problem.release)
         self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
         self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)
         self.scheduling = Scheduling(inventory, group, self.templates, self.hosts, self.topology, self.crowding, effort)
-        takes_capacity = not is_merged and traits.terminating_takes_room
+        takes_capacity = not is_merged and traits.terminating_takes_capacity
         self._lingers = not reductions.termination or takes_capacity or traits.reads_terminating(is_hard_only=is_merged)
         """Whether the deleted pods of ReplicaSets go through a terminating phase."""
         self.expires = Memo(self._expires)
         """Whether a taint eventually evicts a pod, given the pod, its node and the node's phase."""
-        self.quota_rejections = Memo(self._quota_rejection)
+        self.quota_rejections = Memo(self._find_quota_rejection)
         """Why quotas reject a new pod, or "", given that pod and those that are present."""
 
     @cached_property
@@ -110,7 +110,8 @@ class World:
         nodes = len(self.topology.nodes)
         stages = self.scope.stages
         return sum(
-            (member.peak(stages) + 1) * (nodes if member.ref.kind == "DaemonSet" else 1) for member in self.group.workloads
+            (member.count_peak_pods(stages) + 1) * (nodes if member.ref.kind == "DaemonSet" else 1)
+            for member in self.group.workloads
         )
 
     @cached_property
@@ -119,28 +120,30 @@ class World:
         selectors = self.inventory.former_selectors
         budgets = []
         for budget in self.group.budgets:
-            selector = selectors.get(ref_of(budget), budget["spec"].get("selector"))
+            selector = selectors.get(make_ref(budget), budget["spec"].get("selector"))
             budgets.append(budget | {"spec": budget["spec"] | {"selector": selector}})
         return Budgets(budgets, self.inventory.api, self.templates, self.controllers, self.hosts, self.effort)
 
-    def deletion(self, verb: Verb, state: State, slot: int, pod: int, phase: int = TERMINATING) -> PodChange:
+    def make_deletion(self, verb: Verb, state: State, slot: int, pod: int, phase: int = TERMINATING) -> PodChange:
         """Return the change that deletes a pod. An unbound pod is removed immediately."""
         if pod & PHASE >= TERMINATING:
-            return PodChange(verb, slot, pod, slot, GONE if pod & PHASE == COMPLETED else pod)
-        workload = self.group.workloads[self.templates.of(pod).workload]
+            return PodChange(verb, slot, pod, slot, NO_POD if pod & PHASE == COMPLETED else pod)
+        workload = self.group.workloads[self.templates.get(pod).workload]
         stays = pod & PHASE >= STARTING and (self._lingers or workload.ref.kind not in ("Deployment", "ReplicaSet"))
-        if stays and self.hosts.phase(state, slot) >= DEAD:
+        if stays and self.hosts.get_phase(state, slot) >= DEAD:
             # Pods never finish terminating on a dead node. Keeping more of them than there are replicas would change nothing.
-            stays = self.hosts.all[state.nodes[slot]].pods.count(in_phase(pod, phase)) < workload.replicas(self.scope.stages)
-        return PodChange(verb, slot, pod, slot, in_phase(pod, phase) if stays else GONE)
+            stays = self.hosts.all[state.nodes[slot]].pods.count(change_phase(pod, phase)) < workload.count_replicas(
+                self.scope.stages
+            )
+        return PodChange(verb, slot, pod, slot, change_phase(pod, phase) if stays else NO_POD)
 
     def _expires(self, key: tuple[int, int, int]) -> bool:
         pod, node, phase = key
-        return tolerance_s(self.templates.of(pod).pod, dict(self.topology.infos[node, phase].object)) is not None
+        return tolerance_s(self.templates.get(pod).pod, dict(self.topology.infos[node, phase].object)) is not None
 
-    def _quota_rejection(self, key: tuple[int, tuple[int, ...]]) -> str:
+    def _find_quota_rejection(self, key: tuple[int, tuple[int, ...]]) -> str:
         pod, present = key
         self.effort.spend(200 + 10 * len(present))
-        template = self.templates.of(pod)
+        template = self.templates.get(pod)
         others = [self.templates.object(other, "n", index) for index, other in enumerate(present)]
-        return self.inventory.api.quota_rejection(PODS, template.pod["metadata"]["namespace"], template.body, others)
+        return self.inventory.api.find_quota_rejection(PODS, template.pod["metadata"]["namespace"], template.body, others)

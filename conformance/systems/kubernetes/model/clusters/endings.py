@@ -14,13 +14,26 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model import objects
-from kubeproof.conformance.systems.kubernetes.model.api import Sent, View, uid
-from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
+from kubeproof.conformance.systems.kubernetes.model.api import Sent, View, make_uid
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, ClusterProperty, Clusters
 from kubeproof.conformance.systems.kubernetes.model.clusters import decisions, kubelets, nodes
-from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import NO_MORE, REPLICA_SET, run, watching
-from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import ROOM, remove, scheduler
+from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import (
+    NO_SURPLUS_PODS,
+    REPLICA_SET,
+    build_manager,
+    restrict_watches,
+)
+from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import NO_OVERCOMMIT, build_scheduler, delete_immediately
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, names, new, new_node, new_pod, workload
+from kubeproof.conformance.systems.kubernetes.model.objects import (
+    ACCOUNT,
+    DEFAULT,
+    collect_names,
+    create_node,
+    create_object,
+    create_pod,
+    create_workload,
+)
 from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK, LATE, Done, Work
 from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED
@@ -34,85 +47,94 @@ from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
 
 
-def scaled_down(bugs: Bugs) -> Cluster:
+def build_scaled_down(bugs: Bugs) -> Cluster:
     """A ReplicaSet is scaled down as soon as it has its two pods."""
     change = [{"op": "test", "path": "/status/replicas", "value": 2}, {"op": "replace", "path": "/spec/replicas", "value": 1}]
     scale = Sent("PATCH", REPLICA_SET, json.dumps(change), "application/json-patch+json")
 
-    def one_stays(view: View, states: Mapping[str, Any]) -> bool:
+    def is_one_pod_left(view: View, states: Mapping[str, Any]) -> bool:
         return not states["user"] or bool(view.all("pods"))
 
-    promise = Promise("only_surplus_is_deleted", "A ReplicaSet that is scaled down keeps as many pods as replicas.", one_stays)
-    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": User((scale,), is_patient=True)}
-    return Cluster(promise, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=2)))
+    promise = ClusterProperty(
+        "only_surplus_is_deleted", "A ReplicaSet that is scaled down keeps as many pods as replicas.", is_one_pod_left
+    )
+    programs = {
+        "manager": build_manager(bugs, replica_set(bugs.apply_to(ControllerBugs()))),
+        "user": User((scale,), is_patient=True),
+    }
+    return Cluster(promise, programs, (ACCOUNT, create_workload(REPLICA_SETS, replicas=2)))
 
 
-def rejected_pod(bugs: Bugs) -> Cluster:
+def build_rejected_pod(bugs: Bugs) -> Cluster:
     """The pod of a ReplicaSet is rejected until its service account exists. Then a user deletes all pods."""
     user = User((ACCOUNT, send("DELETE", PODS.path(DEFAULT))))
-    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": user}
-    return Cluster(NO_MORE, programs, (workload(REPLICA_SETS, replicas=1),))
+    programs = {"manager": build_manager(bugs, replica_set(bugs.apply_to(ControllerBugs()))), "user": user}
+    return Cluster(NO_SURPLUS_PODS, programs, (create_workload(REPLICA_SETS, replicas=1),))
 
 
-def scaled_back(bugs: Bugs) -> Cluster:
+def build_scaled_back(bugs: Bugs) -> Cluster:
     """A ReplicaSet is scaled from zero to one, and back."""
     user = User(tuple([send("PATCH", REPLICA_SET, {"spec": {"replicas": replicas}}) for replicas in (1, 0)]))
-    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": user}
-    return Cluster(NO_MORE, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=0)))
+    programs = {"manager": build_manager(bugs, replica_set(bugs.apply_to(ControllerBugs()))), "user": user}
+    return Cluster(NO_SURPLUS_PODS, programs, (ACCOUNT, create_workload(REPLICA_SETS, replicas=0)))
 
 
-def short_lived_pod(bugs: Bugs) -> Cluster:
+def build_short_lived_pod(bugs: Bugs) -> Cluster:
     """A user deletes the pod of a ReplicaSet. A watch breaks, so the controller may never observe that pod."""
     user = User((send("DELETE", PODS.path(DEFAULT)),))
-    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs())), breaks=True), "user": user}
-    return Cluster(NO_MORE, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=1)), {"breaks": 1})
+    programs = {"manager": build_manager(bugs, replica_set(bugs.apply_to(ControllerBugs())), breaks=True), "user": user}
+    return Cluster(NO_SURPLUS_PODS, programs, (ACCOUNT, create_workload(REPLICA_SETS, replicas=1)), {"breaks": 1})
 
 
-def deleted_ordinal(bugs: Bugs) -> Cluster:
+def build_deleted_ordinal(bugs: Bugs) -> Cluster:
     """A user deletes the pod of a StatefulSet before it has a node."""
     user = User((send("DELETE", PODS.path(DEFAULT, "web-0")),), is_patient=True)
-    programs = {"manager": run(bugs, stateful_set(bugs.of(ControllerBugs()), bugs.fixes)), "user": user}
-    return Cluster(NO_MORE, programs, (ACCOUNT, workload(STATEFUL_SETS, replicas=1, serviceName="web")))
+    programs = {"manager": build_manager(bugs, stateful_set(bugs.apply_to(ControllerBugs()), bugs.fixes)), "user": user}
+    return Cluster(NO_SURPLUS_PODS, programs, (ACCOUNT, create_workload(STATEFUL_SETS, replicas=1, serviceName="web")))
 
 
-def orphaning(bugs: Bugs) -> Cluster:
+def build_orphaning(bugs: Bugs) -> Cluster:
     """An owner is deleted with the policy Orphan, and the garbage collector may crash."""
-    owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid(1)}
-    setup = new(CONFIG_MAPS, "owner"), new(CONFIG_MAPS, "child", metadata={"ownerReferences": [owner]})
+    owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": make_uid(1)}
+    setup = create_object(CONFIG_MAPS, "owner"), create_object(CONFIG_MAPS, "child", metadata={"ownerReferences": [owner]})
     user = User((send("DELETE", CONFIG_MAPS.path(DEFAULT, "owner"), {"propagationPolicy": "Orphan"}),))
-    manager = run(bugs, watching(garbage_collector(bugs.of(ControllerBugs())), CONFIG_MAPS), crashes=True)
-    promise = Promise(
-        "orphans_survive", "The dependents of an owner that orphans them stay.", objects.keeps("configmaps", "child")
+    manager = build_manager(bugs, restrict_watches(garbage_collector(bugs.apply_to(ControllerBugs())), CONFIG_MAPS), crashes=True)
+    promise = ClusterProperty(
+        "orphans_survive", "The dependents of an owner that orphans them stay.", objects.expect_object("configmaps", "child")
     )
     return Cluster(promise, {"manager": manager, "user": user}, setup, {"crashes": 1})
 
 
-def emptied_namespace(bugs: Bugs) -> Cluster:
+def build_emptied_namespace(bugs: Bugs) -> Cluster:
     """A namespace with an object is deleted."""
 
     def is_empty(view: View, _states: object) -> bool:
-        return "demo" in names(view.all("namespaces")) or not view.all("configmaps/demo")
+        return "demo" in collect_names(view.all("namespaces")) or not view.all("configmaps/demo")
 
-    promise = Promise("removed_namespace_is_empty", "A namespace is removed after its objects.", is_empty)
-    setup = new(NAMESPACES, "demo", ""), new(CONFIG_MAPS, "a", "demo"), send("DELETE", NAMESPACES.path("", "demo"))
-    manager = run(bugs, namespace(bugs.of(ControllerBugs())), has_clock=True)
+    promise = ClusterProperty("removed_namespace_is_empty", "A namespace is removed after its objects.", is_empty)
+    setup = (
+        create_object(NAMESPACES, "demo", ""),
+        create_object(CONFIG_MAPS, "a", "demo"),
+        send("DELETE", NAMESPACES.path("", "demo")),
+    )
+    manager = build_manager(bugs, namespace(bugs.apply_to(ControllerBugs())), has_clock=True)
     return Cluster(promise, {CLOCK: Clock(GRACE_S + 1), "manager": manager}, setup, {"time": 1})
 
 
-def leaving_node(bugs: Bugs) -> Cluster:
+def build_leaving_node(bugs: Bugs) -> Cluster:
     """A node is replaced by another while it is being assigned the only pod CIDR."""
-    manager = run(bugs, node_ipam(OPTIONS._replace(cluster_cidr="10.0.0.0/24"), bugs.of(ControllerBugs())))
-    user = User((new(NODES, "b", ""), remove(NODES, "a")))
-    return Cluster(nodes.OWN_RANGE, {"manager": manager, "user": user}, (new(NODES, "a", ""),), {LATE: 1})
+    manager = build_manager(bugs, node_ipam(OPTIONS._replace(cluster_cidr="10.0.0.0/24"), bugs.apply_to(ControllerBugs())))
+    user = User((create_object(NODES, "b", ""), delete_immediately(NODES, "a")))
+    return Cluster(nodes.OWN_RANGE, {"manager": manager, "user": user}, (create_object(NODES, "a", ""),), {LATE: 1})
 
 
-def doubtful_binding(bugs: Bugs) -> Cluster:
+def build_doubtful_binding(bugs: Bugs) -> Cluster:
     """A pod is deleted while it is being bound, and a response gets lost."""
-    programs = {"scheduler": scheduler(bugs, lost_answers=True), "user": User((remove(PODS, "first"),))}
-    return Cluster(ROOM, programs, (ACCOUNT, new_node("a"), new_pod("first")), {"lost answers": 1})
+    programs = {"scheduler": build_scheduler(bugs, lost_answers=True), "user": User((delete_immediately(PODS, "first"),))}
+    return Cluster(NO_OVERCOMMIT, programs, (ACCOUNT, create_node("a"), create_pod("first")), {"lost answers": 1})
 
 
-def repelling_pods(bugs: Bugs) -> Cluster:
+def build_repelling_pods(bugs: Bugs) -> Cluster:
     """Two pods must not share a node. The only node is deleted at some point, and the scheduler may crash."""
 
     def are_apart(view: View, _states: object) -> bool:
@@ -120,15 +142,15 @@ def repelling_pods(bugs: Bugs) -> Cluster:
 
     term = {"topologyKey": HOSTNAME, "labelSelector": decisions.WEB}
     alone = {"podAntiAffinity": {REQUIRED: [term]}}
-    pods = [new_pod(name, metadata={"labels": {"app": "web"}}, affinity=alone) for name in ("first", "second")]
-    setup = ACCOUNT, new_node("a", "2", metadata={"labels": {HOSTNAME: "a"}}), *pods
-    promise = Promise("anti_affinity_is_kept", "Pods that repel each other are on different nodes.", are_apart)
-    programs = {"scheduler": scheduler(bugs, crashes=True, ticks=False), "user": User((remove(NODES, "a"),))}
+    pods = [create_pod(name, metadata={"labels": {"app": "web"}}, affinity=alone) for name in ("first", "second")]
+    setup = ACCOUNT, create_node("a", "2", metadata={"labels": {HOSTNAME: "a"}}), *pods
+    promise = ClusterProperty("anti_affinity_is_kept", "Pods that repel each other are on different nodes.", are_apart)
+    programs = {"scheduler": build_scheduler(bugs, crashes=True, ticks=False), "user": User((delete_immediately(NODES, "a"),))}
     return Cluster(promise, programs, setup, {"crashes": 1})
 
 
 @dataclass(frozen=True)
-class Rebooting(Manager):
+class RebootingKubelet(Manager):
     """A kubelet whose machine may reboot, which kills all containers."""
 
     def events(self, state: Managing) -> Iterator[Event]:
@@ -142,23 +164,28 @@ class Rebooting(Manager):
         return (yield from super().do(state, event))
 
 
-def rebooted_node(bugs: Bugs) -> Cluster:
+def build_rebooted_node(bugs: Bugs) -> Cluster:
     """A pod is deleted, while its kubelet may restart and its machine may reboot."""
-    kubelet = kubelets.kubelet(bugs, Rebooting, crashes=True, has_clock=True)
+    kubelet = kubelets.build_kubelet(bugs, RebootingKubelet, crashes=True, has_clock=True)
     programs = {CLOCK: Clock(30), "kubelet": kubelet, "user": User((send("DELETE", nodes.POD),))}
-    return Cluster(kubelets.KNOWN, programs, (ACCOUNT, new_node("n"), nodes.new_pod()), {"crashes": 1, "time": 0})
+    return Cluster(
+        kubelets.RUNNING_PODS_ARE_KNOWN,
+        programs,
+        (ACCOUNT, create_node("n"), nodes.create_bound_pod()),
+        {"crashes": 1, "time": 0},
+    )
 
 
 CLUSTERS: Clusters = {
-    "scaled-down": scaled_down,
-    "rejected-pod": rejected_pod,
-    "scaled-back": scaled_back,
-    "short-lived-pod": short_lived_pod,
-    "deleted-ordinal": deleted_ordinal,
-    "orphaning": orphaning,
-    "emptied-namespace": emptied_namespace,
-    "leaving-node": leaving_node,
-    "doubtful-binding": doubtful_binding,
-    "repelling-pods": repelling_pods,
-    "rebooted-node": rebooted_node,
+    "scaled-down": build_scaled_down,
+    "rejected-pod": build_rejected_pod,
+    "scaled-back": build_scaled_back,
+    "short-lived-pod": build_short_lived_pod,
+    "deleted-ordinal": build_deleted_ordinal,
+    "orphaning": build_orphaning,
+    "emptied-namespace": build_emptied_namespace,
+    "leaving-node": build_leaving_node,
+    "doubtful-binding": build_doubtful_binding,
+    "repelling-pods": build_repelling_pods,
+    "rebooted-node": build_rebooted_node,
 }

@@ -11,11 +11,18 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from kubeproof.conformance.explore.system import Event
-from kubeproof.conformance.systems.kubernetes.model.api import START, Sent, View, uid
-from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
+from kubeproof.conformance.systems.kubernetes.model.api import START, Sent, View, make_uid
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, ClusterProperty, Clusters
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, condition, new, report
+from kubeproof.conformance.systems.kubernetes.model.objects import (
+    ACCOUNT,
+    DEFAULT,
+    LABELS,
+    create_object,
+    get_condition_status,
+    report_running,
+)
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
@@ -44,74 +51,74 @@ class Readiness(Program):
 
     def do(self, state: str, _event: Event) -> Work:
         pods = (yield Call(API, send("GET", PODS.path(DEFAULT)))).body["items"]
-        waiting = [pod["metadata"]["name"] for pod in pods if condition(pod, "Ready") != "True"]
+        waiting = [pod["metadata"]["name"] for pod in pods if get_condition_status(pod, "Ready") != "True"]
         if not waiting:
             return None
-        yield Call(API, report(waiting[0]), is_write=True)
+        yield Call(API, report_running(waiting[0]), is_write=True)
         return Done(state)
 
 
-def _template(image: str, labels: Object = LABELS) -> Object:
+def _make_template(image: str, labels: Object = LABELS) -> Object:
     return {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": image}]}}
 
 
-def _owned(kind: str, number: int) -> Object:
+def _make_owned_metadata(kind: str, number: int) -> Object:
     """Return the metadata of an object whose owner was created by the setup request with this number."""
-    owner = {"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": uid(number), "controller": True}
+    owner = {"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": make_uid(number), "controller": True}
     return {"labels": OLD, "annotations": REVISION, "ownerReferences": [owner]}
 
 
-def _condition(type_: str, reason: str, message: str) -> Object:
+def _make_condition(type_: str, reason: str, message: str) -> Object:
     times = dict.fromkeys(("lastTransitionTime", "lastUpdateTime"), timestamp(START))
     return {"type": type_, "status": "True", "reason": reason, "message": message} | times
 
 
-def _setup() -> Iterator[Sent]:
+def _generate_setup() -> Iterator[Sent]:
     """Yield the requests that create a converged Deployment: one available pod, and up-to-date statuses."""
     strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     selector = {"matchLabels": LABELS}
-    spec = {"replicas": 1, "selector": selector, "template": _template("app:1"), "strategy": strategy}
+    spec = {"replicas": 1, "selector": selector, "template": _make_template("app:1"), "strategy": strategy}
     yield ACCOUNT
-    yield new(DEPLOYMENTS, "web", metadata={"annotations": REVISION}, spec=spec)
-    spec = {"replicas": 1, "selector": {"matchLabels": OLD}, "template": _template("app:1", OLD)}
-    yield new(REPLICA_SETS, "web", metadata=_owned("Deployment", 2), spec=spec)
-    yield new(PODS, "web-1", metadata=_owned("ReplicaSet", 3), spec=_template("app:1")["spec"])
-    yield report("web-1")
+    yield create_object(DEPLOYMENTS, "web", metadata={"annotations": REVISION}, spec=spec)
+    spec = {"replicas": 1, "selector": {"matchLabels": OLD}, "template": _make_template("app:1", OLD)}
+    yield create_object(REPLICA_SETS, "web", metadata=_make_owned_metadata("Deployment", 2), spec=spec)
+    yield create_object(PODS, "web-1", metadata=_make_owned_metadata("ReplicaSet", 3), spec=_make_template("app:1")["spec"])
+    yield report_running("web-1")
     counts = {"observedGeneration": 1, "replicas": 1, "readyReplicas": 1, "availableReplicas": 1, "terminatingReplicas": 0}
     yield send("PATCH", f"{REPLICA_SETS.path(DEFAULT, 'web')}/status", {"status": counts | {"fullyLabeledReplicas": 1}})
     conditions = [
-        _condition("Available", "MinimumReplicasAvailable", "Deployment has minimum availability."),
-        _condition("Progressing", "NewReplicaSetAvailable", 'ReplicaSet "web" has successfully progressed.'),
+        _make_condition("Available", "MinimumReplicasAvailable", "Deployment has minimum availability."),
+        _make_condition("Progressing", "NewReplicaSetAvailable", 'ReplicaSet "web" has successfully progressed.'),
     ]
     status: Object = counts | {"updatedReplicas": 1, "conditions": conditions}
     yield send("PATCH", f"{DEPLOYMENTS.path(DEFAULT, 'web')}/status", {"status": status})
 
 
-def rolling_update(bugs: Bugs) -> Cluster:
+def build_rolling_update(bugs: Bugs) -> Cluster:
     """A Deployment with one pod gets another image. One more pod may exist meanwhile."""
 
     def is_available(view: View, _states: object) -> bool:
-        return any(condition(pod, "Ready") == "True" for pod in view.all("pods"))
+        return any(get_condition_status(pod, "Ready") == "True" for pod in view.all("pods"))
 
-    image = send("PATCH", DEPLOYMENTS.path(DEFAULT, "web"), {"spec": {"template": _template("app:2")}})
-    controllers = DEPLOYMENT, replica_set(bugs.of(ControllerBugs()))
-    manager = LazyDelivery(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, crashes=True, is_normalized=True))
-    promise = Promise("enough_are_available", "During a rolling update a pod is always available.", is_available)
+    image = send("PATCH", DEPLOYMENTS.path(DEFAULT, "web"), {"spec": {"template": _make_template("app:2")}})
+    controllers = DEPLOYMENT, replica_set(bugs.apply_to(ControllerBugs()))
+    manager = LazyDelivery(Manager(lambda _: controllers, bugs.apply_to(ClientBugs()), lag=LAG, crashes=True, is_normalized=True))
+    promise = ClusterProperty("enough_are_available", "During a rolling update a pod is always available.", is_available)
     programs = {"manager": manager, "kubelets": Readiness(), "user": User((image,))}
-    return Cluster(promise, programs, tuple(_setup()), {"crashes": 1}, is_normalized=True)
+    return Cluster(promise, programs, tuple(_generate_setup()), {"crashes": 1}, is_normalized=True)
 
 
-def unready_pod(bugs: Bugs) -> Cluster:
+def build_unready_pod(bugs: Bugs) -> Cluster:
     """The pod of a Deployment is not ready for a while."""
 
-    def stays(view: View, _states: object) -> bool:
+    def is_kept(view: View, _states: object) -> bool:
         return [pod["metadata"]["name"] for pod in view.all("pods")] == ["web-1"]
 
-    controllers = DEPLOYMENT, replica_set(bugs.of(ControllerBugs()))
-    manager = LazyDelivery(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, is_normalized=True))
-    promise = Promise("unready_pods_stay", "A pod is not replaced because it is not ready.", stays)
-    programs = {"manager": manager, "kubelets": User((report("web-1", "False"), report("web-1")))}
-    return Cluster(promise, programs, tuple(_setup()), is_normalized=True)
+    controllers = DEPLOYMENT, replica_set(bugs.apply_to(ControllerBugs()))
+    manager = LazyDelivery(Manager(lambda _: controllers, bugs.apply_to(ClientBugs()), lag=LAG, is_normalized=True))
+    promise = ClusterProperty("unready_pods_stay", "A pod is not replaced because it is not ready.", is_kept)
+    programs = {"manager": manager, "kubelets": User((report_running("web-1", "False"), report_running("web-1")))}
+    return Cluster(promise, programs, tuple(_generate_setup()), is_normalized=True)
 
 
-CLUSTERS: Clusters = {"rolling-update": rolling_update, "unready-pod": unready_pod}
+CLUSTERS: Clusters = {"rolling-update": build_rolling_update, "unready-pod": build_unready_pod}

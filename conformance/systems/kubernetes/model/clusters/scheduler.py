@@ -14,8 +14,8 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model import api
 from kubeproof.conformance.systems.kubernetes.model.api import View
-from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise, Requests
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, new, new_node, new_pod
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, ClusterProperty, Clusters, Requests
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, create_node, create_object, create_pod
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
 from kubeproof.impl.apiserver.quantities import parse
@@ -29,21 +29,21 @@ TWO_PROFILES = ONE_PROFILE._replace(profiles=(PROFILE, PROFILE._replace(schedule
 PRIORITIES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
 
 
-def remove(resource: Resource, name: str) -> api.Sent:
+def delete_immediately(resource: Resource, name: str) -> api.Sent:
     """Return the request that deletes an object without a grace period."""
     namespace = "" if resource == NODES else DEFAULT
     return send("DELETE", resource.path(namespace, name), {"gracePeriodSeconds": 0})
 
 
-def scheduler(bugs: Bugs, **faults: Any) -> SchedulerProgram:
+def build_scheduler(bugs: Bugs, **faults: Any) -> SchedulerProgram:
     """Return the scheduler with the injected bugs."""
-    return SchedulerProgram(bugs.of(SchedulerBugs()), **faults)
+    return SchedulerProgram(bugs.apply_to(SchedulerBugs()), **faults)
 
 
 # ---- the scheduler's cache
 
 
-def _remembers_rightly(bugs: SchedulerBugs, view: View, states: Mapping[str, Any]) -> bool:
+def _is_cache_correct(bugs: SchedulerBugs, view: View, states: Mapping[str, Any]) -> bool:
     """Whether the scheduler's cache has the right nodes and pods. This is checked only when nothing is pending or in flight."""
     state = states["scheduler"]
     if not isinstance(state, Scheduling) or any(state.pending) or state.calls or state.scheduler.tasks:
@@ -64,23 +64,23 @@ def _remembers_rightly(bugs: SchedulerBugs, view: View, states: Mapping[str, Any
     return cached == actual and nominated <= {pod["metadata"]["uid"] for pod in pods}
 
 
-def memory(*requests: api.Sent, setup: Requests = (), breaks: int = 0) -> Any:
+def define_cache_check(*requests: api.Sent, setup: Requests = (), breaks: int = 0) -> Any:
     """Return the builder of a cluster in which a user sends `requests` while pods are scheduled and watches may break."""
 
-    def cluster(bugs: Bugs) -> Cluster:
-        program = scheduler(bugs, breaks=bool(breaks), ticks=False)
+    def build(bugs: Bugs) -> Cluster:
+        program = build_scheduler(bugs, breaks=bool(breaks), ticks=False)
         sentence = "Once the scheduler has observed every change, its cache matches the cluster."
-        promise = Promise("memory_is_right", sentence, partial(_remembers_rightly, program.bugs))
+        promise = ClusterProperty("memory_is_right", sentence, partial(_is_cache_correct, program.bugs))
         budgets = {"breaks": breaks} if breaks else {}
-        return Cluster(promise, {"scheduler": program, "user": User(requests)}, (ACCOUNT, new_node("a"), *setup), budgets)
+        return Cluster(promise, {"scheduler": program, "user": User(requests)}, (ACCOUNT, create_node("a"), *setup), budgets)
 
-    return cluster
+    return build
 
 
 # ---- the capacity of nodes
 
 
-def has_room(view: View, _states: object) -> bool:
+def is_within_capacity(view: View, _states: object) -> bool:
     """Whether the CPU requests of each node's pods fit on that node."""
     used: Counter[str] = Counter()
     for pod in view.all("pods"):
@@ -90,65 +90,69 @@ def has_room(view: View, _states: object) -> bool:
     return all(amount <= allocatable.get(node, 0) for node, amount in used.items())
 
 
-ROOM = Promise("nodes_have_room", "No node has more pods than it has capacity for.", has_room)
+NO_OVERCOMMIT = ClusterProperty("nodes_have_room", "No node has more pods than it has capacity for.", is_within_capacity)
 
 
-def unknown_binding(bugs: Bugs) -> Cluster:
+def build_unknown_binding(bugs: Bugs) -> Cluster:
     """The response to a binding is lost."""
-    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
-    return Cluster(ROOM, {"scheduler": scheduler(bugs, lost_answers=True)}, setup, {"lost answers": 1})
+    setup = ACCOUNT, create_node("a"), create_pod("first"), create_pod("second")
+    return Cluster(NO_OVERCOMMIT, {"scheduler": build_scheduler(bugs, lost_answers=True)}, setup, {"lost answers": 1})
 
 
-def late_binding(bugs: Bugs) -> Cluster:
+def build_late_binding(bugs: Bugs) -> Cluster:
     """The watch event of a binding is delayed."""
-    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
-    return Cluster(ROOM, {"scheduler": scheduler(bugs)}, setup)
+    setup = ACCOUNT, create_node("a"), create_pod("first"), create_pod("second")
+    return Cluster(NO_OVERCOMMIT, {"scheduler": build_scheduler(bugs)}, setup)
 
 
-def changed_pod(bugs: Bugs) -> Cluster:
+def build_changed_pod(bugs: Bugs) -> Cluster:
     """A pod is changed while it is being bound."""
     change = send("PATCH", PODS.path(DEFAULT, "first"), {"metadata": {"labels": {"changed": "yes"}}})
-    user = User((change, new_pod("second"), new_pod("third")))
-    setup = ACCOUNT, new_node("a"), new_node("b"), new_pod("first")
-    return Cluster(ROOM, {"scheduler": scheduler(bugs, ticks=False), "user": user}, setup)
+    user = User((change, create_pod("second"), create_pod("third")))
+    setup = ACCOUNT, create_node("a"), create_node("b"), create_pod("first")
+    return Cluster(NO_OVERCOMMIT, {"scheduler": build_scheduler(bugs, ticks=False), "user": user}, setup)
 
 
-def replaced_pod(bugs: Bugs) -> Cluster:
+def build_replaced_pod(bugs: Bugs) -> Cluster:
     """A pod is replaced by one of the same name while it is being bound."""
-    user = User((remove(PODS, "first"), new_pod("first"), new_pod("second")))
-    return Cluster(ROOM, {"scheduler": scheduler(bugs, ticks=False), "user": user}, (ACCOUNT, new_node("a"), new_pod("first")))
+    user = User((delete_immediately(PODS, "first"), create_pod("first"), create_pod("second")))
+    return Cluster(
+        NO_OVERCOMMIT,
+        {"scheduler": build_scheduler(bugs, ticks=False), "user": user},
+        (ACCOUNT, create_node("a"), create_pod("first")),
+    )
 
 
-def two_profiles(bugs: Bugs) -> Cluster:
+def build_two_profiles(bugs: Bugs) -> Cluster:
     """Two pods name two profiles of a scheduler."""
-    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second", schedulerName="other")
-    return Cluster(ROOM, {"scheduler": scheduler(bugs, configuration=TWO_PROFILES, ticks=False)}, setup)
+    setup = ACCOUNT, create_node("a"), create_pod("first"), create_pod("second", schedulerName="other")
+    return Cluster(NO_OVERCOMMIT, {"scheduler": build_scheduler(bugs, configuration=TWO_PROFILES, ticks=False)}, setup)
 
 
-def two_schedulers(_bugs: Bugs, others: int = 1) -> Cluster:
+def build_two_schedulers(_bugs: Bugs, others: int = 1) -> Cluster:
     """A scheduler has lost its Lease and binds one more pod, while its successor is already leader."""
     program = SchedulerProgram(ticks=False)
-    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
-    return Cluster(ROOM, {f"scheduler {number}": program for number in range(1 + others)}, setup)
+    setup = ACCOUNT, create_node("a"), create_pod("first"), create_pod("second")
+    return Cluster(NO_OVERCOMMIT, {f"scheduler {number}": program for number in range(1 + others)}, setup)
 
 
-IMPORTANT = new(PRIORITIES, "high", "", value=1000)
+IMPORTANT = create_object(PRIORITIES, "high", "", value=1000)
 CLUSTERS: Clusters = {
-    "deleted-node": memory(remove(NODES, "a"), new_node("b"), breaks=1),
-    "deleted-pod": memory(remove(PODS, "old"), setup=(new_pod("old"),), breaks=1),
-    "returned-node": memory(remove(NODES, "a"), new_node("a", "500m"), setup=(new_pod("old"),)),
-    "freed-node": memory(remove(PODS, "first"), setup=(new_pod("first"), new_pod("second"))),
-    "added-node": memory(new_node("b"), setup=(new_pod("first"), new_pod("second"))),
-    "deleted-preemptor": memory(
-        new_pod("important", priorityClassName="high"),
-        remove(PODS, "important"),
-        setup=(IMPORTANT, new_pod("victim", nodeName="a")),
+    "deleted-node": define_cache_check(delete_immediately(NODES, "a"), create_node("b"), breaks=1),
+    "deleted-pod": define_cache_check(delete_immediately(PODS, "old"), setup=(create_pod("old"),), breaks=1),
+    "returned-node": define_cache_check(delete_immediately(NODES, "a"), create_node("a", "500m"), setup=(create_pod("old"),)),
+    "freed-node": define_cache_check(delete_immediately(PODS, "first"), setup=(create_pod("first"), create_pod("second"))),
+    "added-node": define_cache_check(create_node("b"), setup=(create_pod("first"), create_pod("second"))),
+    "deleted-preemptor": define_cache_check(
+        create_pod("important", priorityClassName="high"),
+        delete_immediately(PODS, "important"),
+        setup=(IMPORTANT, create_pod("victim", nodeName="a")),
     ),
-    "unknown-binding": unknown_binding,
-    "late-binding": late_binding,
-    "changed-pod": changed_pod,
-    "namesake": replaced_pod,
-    "two-profiles": two_profiles,
-    "two-schedulers": two_schedulers,
-    "one-scheduler": lambda bugs: two_schedulers(bugs, others=0),
+    "unknown-binding": build_unknown_binding,
+    "late-binding": build_late_binding,
+    "changed-pod": build_changed_pod,
+    "namesake": build_replaced_pod,
+    "two-profiles": build_two_profiles,
+    "two-schedulers": build_two_schedulers,
+    "one-scheduler": lambda bugs: build_two_schedulers(bugs, others=0),
 }

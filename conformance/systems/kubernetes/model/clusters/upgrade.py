@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model.api import View
-from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
-from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leases, acquired
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, ClusterProperty, Clusters
+from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leases, try_acquire
 from kubeproof.conformance.systems.kubernetes.model.programs import Done, Program, Work
 
 MASTERS = tuple([f"master {number}" for number in range(3)])
@@ -31,7 +31,7 @@ class Version(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Master(Program):
+class ControlPlaneNode(Program):
     """A control-plane node whose controller manager tries to become leader."""
 
     name: str
@@ -44,7 +44,7 @@ class Master(Program):
             yield Event("lead")
 
     def do(self, state: Version, _event: Event) -> Work:
-        is_leader = yield from acquired(self.name, 0)
+        is_leader = yield from try_acquire(self.name, 0)
         return Done(state._replace(leads=True)) if is_leader else None
 
     def observe(self, state: Version, change: str, *, can_wait: bool = True) -> Version:  # noqa: ARG002
@@ -53,7 +53,7 @@ class Master(Program):
 
 
 @dataclass(frozen=True)
-class Operator(Program):
+class Administrator(Program):
     """Performs the upgrade. Each entry of `order` has the (node, component) pairs that are replaced in one step."""
 
     order: tuple[tuple[tuple[str, str], ...], ...]
@@ -72,19 +72,22 @@ class Operator(Program):
         return Done(state + 1, notifications=(*replaced, *ended))
 
 
-def rolling_upgrade(_bugs: Bugs, *, servers_first: bool = False) -> Cluster:
+def build_rolling_upgrade(_bugs: Bugs, *, servers_first: bool = False) -> Cluster:
     """Three control-plane nodes are upgraded one by one. With `servers_first`, all API servers are upgraded first."""
 
-    def fits(_view: View, states: Mapping[str, Any]) -> bool:
+    def has_no_skew(_view: View, states: Mapping[str, Any]) -> bool:
         nodes = [states[name] for name in MASTERS]
         has_old_server = any(SERVER not in node.new for node in nodes)
         return not (has_old_server and any(node.leads and MANAGER in node.new for node in nodes))
 
-    promise = Promise("no_version_skew", "No leader is newer than an API server.", fits)
+    promise = ClusterProperty("no_version_skew", "No leader is newer than an API server.", has_no_skew)
     together = tuple([((name, SERVER), (name, MANAGER)) for name in MASTERS])
     apart = tuple([((name, program),) for program in (SERVER, MANAGER) for name in MASTERS])
-    nodes = {name: Master(name) for name in MASTERS}
-    return Cluster(promise, {LEASES: Leases(1), **nodes, "operator": Operator(apart if servers_first else together)})
+    nodes = {name: ControlPlaneNode(name) for name in MASTERS}
+    return Cluster(promise, {LEASES: Leases(1), **nodes, "operator": Administrator(apart if servers_first else together)})
 
 
-CLUSTERS: Clusters = {"rolling-upgrade": rolling_upgrade, "servers-first": partial(rolling_upgrade, servers_first=True)}
+CLUSTERS: Clusters = {
+    "rolling-upgrade": build_rolling_upgrade,
+    "servers-first": partial(build_rolling_upgrade, servers_first=True),
+}

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.model.failover.components import End, Reply, Select
+from kubeproof.conformance.systems.kubernetes.model.failover.components import Reply, Select, SyncResult
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.server import Served
@@ -32,17 +32,17 @@ class Aliases(dict[str, str]):
         self.back[alias] = token
         return alias
 
-    def run(self, function: Callable[[Ask], End], ask: Ask) -> End:
+    def run(self, function: Callable[[Ask], SyncResult], ask: Ask) -> SyncResult:
         """Run a sync on aliases, and translate its result back."""
-        end = function(lambda query: self._answer(ask(self._question(query))))
-        return end if end.containers is None else end._replace(containers=end.containers.renamed(self.back))
+        end = function(lambda query: self._translate_response(ask(self._translate_query(query))))
+        return end if end.containers is None else end._replace(containers=end.containers.rename(self.back))
 
-    def _question(self, query: Item | Select | str) -> Hashable:
+    def _translate_query(self, query: Item | Select | str) -> Hashable:
         if isinstance(query, Select) and query.value in self.back:
             return Select(query.collection, query.index, self.back[str(query.value)])
-        return query.renamed(self.back) if isinstance(query, Item) else query
+        return query.rename(self.back) if isinstance(query, Item) else query
 
-    def _answer(self, response: Any) -> Hashable:
+    def _translate_response(self, response: Any) -> Hashable:
         if isinstance(response, Reply):
-            return Reply(Served(response.served.code, response.served.body.renamed(self), None), response.has_changed)
-        return tuple([element.renamed(self) if isinstance(element, Item) else self[element] for element in response])
+            return Reply(Served(response.served.code, response.served.body.rename(self), None), response.has_changed)
+        return tuple([element.rename(self) if isinstance(element, Item) else self[element] for element in response])

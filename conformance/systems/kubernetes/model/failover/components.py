@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.systems.kubernetes.model.api import START
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, CONTAINERS, NOW, Item, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.server import Served, item_of
+from kubeproof.conformance.systems.kubernetes.model.failover.server import Served, intern_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 from kubeproof.impl.client.controller import Controller
@@ -66,10 +66,12 @@ class Reply(NamedTuple):
 
 
 UNREACHABLE, PLACED = "unreachable", "placed"
-"""The queries for the nodes whose kubelets cannot reach the API server, and for the pods that occupy nodes (`placed`)."""
+"""The queries for the nodes whose kubelets cannot reach the API server, and for the pods that occupy nodes
+(`reduce_to_placement`).
+"""
 
 
-class End(NamedTuple):
+class SyncResult(NamedTuple):
     """The result of a sync.
 
     `awaited` has the collections in which the controller expects to observe its own writes. `containers` is what a kubelet now
@@ -81,12 +83,12 @@ class End(NamedTuple):
     is_requeued: bool = False
 
 
-def by_name(value: Object) -> Iterable[Hashable]:
+def index_by_name(value: Object) -> Iterable[Hashable]:
     """Index objects by their name."""
     return (value["metadata"]["name"],)
 
 
-def everything(_value: Object) -> Iterable[Hashable]:
+def index_all(_value: Object) -> Iterable[Hashable]:
     """Index all objects under None."""
     return (None,)
 
@@ -105,10 +107,10 @@ class _Session(View):
         self.has_changed = False
 
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
-        return self._lease(key[1]) if resource == LEASES else next(iter(self.select(resource, by_name, key[1])), None)
+        return self._make_lease(key[1]) if resource == LEASES else next(iter(self.select(resource, index_by_name, key[1])), None)
 
     def all(self, resource: Resource) -> list[Object]:
-        return self.select(resource, everything, None)
+        return self.select(resource, index_all, None)
 
     def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
         found: Items = self._ask(Select(resource.plural, index, value))
@@ -118,16 +120,16 @@ class _Session(View):
     def send(self, request: Request) -> Response:
         """Send a request, and return its response."""
         if request.path.startswith(LEASES.group_version):
-            return Response(200, self._lease(self._node or request.path.rpartition("/")[2]))
+            return Response(200, self._make_lease(self._node or request.path.rpartition("/")[2]))
         resource, namespace = collection_of(request.path)
         if resource.plural == "events":  # No component reads them.
             return Response(201, json.loads(request.body))
         if request.method == "GET" and request.path == resource.path(namespace):
             # Only the protection of claims lists objects, and its cache is never stale.
             return Response(200, {"items": self.all(resource)})
-        reply: Reply = self._ask(item_of(request))
+        reply: Reply = self._ask(intern_request(request))
         self.has_changed |= reply.has_changed
-        return reply.served.response()
+        return reply.served.to_response()
 
     def run(self, workers: Workers, key: Hashable, agent: str, waits: int = WAITS_MAX) -> None:
         """Sync a key. While that only requeues it, advance the time and sync again, at most `waits` times."""
@@ -141,24 +143,26 @@ class _Session(View):
                 return
             self.now = time
 
-    def _lease(self, node: str) -> Object:
+    def _make_lease(self, node: str) -> Object:
         renewed = START if node in self._ask(UNREACHABLE) else self.now
         return {"kind": "Lease", "metadata": {"uid": node}, "spec": {"renewTime": micro_timestamp(renewed)}}
 
 
-def reconcile(release: Release, controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True) -> End:
+def reconcile(
+    release: Release, controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True
+) -> SyncResult:
     """Let a controller of kube-controller-manager sync a key. Without timeouts it does so once, at the time of the clock."""
     workers = Workers([controller], bugs)
     session = _Session(ask, release=release)
     if not has_timeouts:
-        session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, everything, None))), NOW)
+        session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, index_all, None))), NOW)
     session.run(workers, key, "kube-controller-manager", WAITS_MAX if has_timeouts else 0)
     written = [write for _, writes in workers.export(0).workers[0].written for write in writes]
     awaited = frozenset([write.resource.plural for write in written if not workers.has_seen(write, session.now)])
-    return End(awaited, is_requeued=workers.next_time() is not None)
+    return SyncResult(awaited, is_requeued=workers.next_time() is not None)
 
 
-def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> End:
+def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> SyncResult:
     """Let the node lifecycle controller, which has known all nodes while they were healthy, watch them for a grace period."""
     session = _Session(ask, release=release)
     workers = Workers([controller], Bugs(own_writes_not_awaited=True))
@@ -168,22 +172,22 @@ def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> End:
     (key,) = controller.starts
     assert not [*workers.work_on(0, key, NOW - OPTIONS.node_monitor_period, "")]
     session.run(workers, key, "kube-controller-manager")
-    return End()
+    return SyncResult()
 
 
-def report_node(node: str, ask: Ask) -> End:
+def report_node(node: str, ask: Ask) -> SyncResult:
     """Let a kubelet report the status of its node."""
     session = _Session(ask, node)
     workers = Workers([heartbeats(Machine(node, 1, CAPACITY))], NO_BUGS)
     workers.view = session
     for _ in answered(workers.work_on(0, Key("", node), NOW, f"kubelet/{node}"), session.send):
         pass
-    return End()
+    return SyncResult()
 
 
-def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> End:
+def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> SyncResult:
     """Let a kubelet, which may have restarted, sync a pod."""
-    machine = _machine(node, ask(Select(CONTAINERS, by_node, node)))
+    machine = _build_machine(node, ask(Select(CONTAINERS, by_node, node)))
     session = _Session(ask, node)
     controller = pods_controller(machine, bugs)
     pod = next((cached for cached in session.select(PODS, by_node, node) if cached["metadata"]["uid"] == uid), None)
@@ -192,20 +196,20 @@ def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> End:
     node_pod = machine.pods.get(uid)
     run = node_pod and node_pod.containers[0].run
     if node_pod is None or run is None:
-        return End()
+        return SyncResult()
     restart_policy = "Never" if node_pod.containers[0].how.ends_s == JOB_S else "Always"
-    spec = {"nodeName": node, "restartPolicy": restart_policy, "containers": [container(node_pod.containers[0].image)]}
+    spec = {"nodeName": node, "restartPolicy": restart_policy, "containers": [make_container(node_pod.containers[0].image)]}
     status = {} if node_pod.is_running(session.now) else {"exitCode": run.exit_code}
     metadata = {"namespace": node_pod.namespace, "name": node_pod.name, "uid": uid}
-    return End(containers=Item.of({"kind": "Containers", "metadata": metadata, "spec": spec, "status": status}))
+    return SyncResult(containers=Item.intern({"kind": "Containers", "metadata": metadata, "spec": spec, "status": status}))
 
 
-def container(image: str) -> Object:
+def make_container(image: str) -> Object:
     """Return the container of a pod, which needs a whole node."""
     return {"name": "c", "image": image, "resources": {"requests": {"cpu": CAPACITY["cpu"]}}}
 
 
-def _machine(node: str, containers: Items) -> Machine:
+def _build_machine(node: str, containers: Items) -> Machine:
     """Return a machine on which these containers have just started, or have exited. Those of Jobs exit by themselves."""
     machine = Machine(node, 1, CAPACITY)
     machine.behaviours = lambda pod, _: Behaviour(JOB_S) if pod["spec"]["restartPolicy"] == "Never" else Behaviour()
@@ -220,11 +224,11 @@ def _machine(node: str, containers: Items) -> Machine:
 
 
 @cache
-def placed(pod: Item) -> Item | None:
+def reduce_to_placement(pod: Item) -> Item | None:
     """Reduce a pod to what matters for scheduling others: its node and requests. Return None if it is unbound or finished."""
     if not pod.node or has_ended(pod.value):
         return None
-    return Item.of({"spec": {"nodeName": pod.node, "containers": [container("")]}, "status": {}})
+    return Item.intern({"spec": {"nodeName": pod.node, "containers": [make_container("")]}, "status": {}})
 
 
 def _bind(claim: Object) -> Object:
@@ -233,7 +237,7 @@ def _bind(claim: Object) -> Object:
     return claim | {"metadata": metadata, "spec": claim["spec"] | {"volumeName": metadata["name"]}}
 
 
-def schedule(release: Release, name: str, node: str, ask: Ask) -> End:
+def schedule(release: Release, name: str, node: str, ask: Ask) -> SyncResult:
     """Let the scheduler bind a pod, if this node is among the best ones.
 
     It is the scheduler as released, which takes a binding without a response for one that has failed.
@@ -250,8 +254,8 @@ def schedule(release: Release, name: str, node: str, ask: Ask) -> End:
     scheduler.replace(
         "persistentvolumes", [{"metadata": {"name": claim["spec"]["volumeName"]}, "spec": {}} for claim in claims], NOW
     )
-    scheduler.replace("pods", [*others, *session.select(PODS, by_name, name)], NOW)
+    scheduler.replace("pods", [*others, *session.select(PODS, index_by_name, name)], NOW)
     for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():
-        if request.path.endswith("/binding") and item_of(request).value["body"]["target"]["name"] == node:
+        if request.path.endswith("/binding") and intern_request(request).value["body"]["target"]["name"] == node:
             scheduler.receive(number, session.send(named(request, "kube-scheduler")), NOW)
-    return End()
+    return SyncResult()

@@ -48,9 +48,9 @@ OWNERS: Mapping[str, Owner] = {
 CLAIM_PROTECTION = "claim protection"
 
 
-def collector_of(collection: str) -> str:
+def name_collector(collection: str) -> str:
     """Return the kind of the garbage collector's tasks about the objects of a collection."""
     return f"garbage collector of {collection}"
 
 
-COLLECTORS = {collector_of(resource.plural): resource for resource in (PODS, REPLICA_SETS, PERSISTENT_VOLUME_CLAIMS)}
+COLLECTORS = {name_collector(resource.plural): resource for resource in (PODS, REPLICA_SETS, PERSISTENT_VOLUME_CLAIMS)}

@@ -19,9 +19,16 @@ from typing import NamedTuple
 from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions, shortcuts
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTDATED, Item, Items, Renaming, shared
+from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    CONTAINERS,
+    OUTDATED,
+    Item,
+    Items,
+    Renaming,
+    intern_value,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.server import Served
-from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_KEY, automorphisms, canonical, compacted
+from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_KEY, canonicalize, compact, find_automorphisms
 
 BOUND_AGAIN, OVERWRITTEN = "bound again", "overwritten"
 """What a write must never do: move a pod, or take effect on another version or incarnation than the one that it names."""
@@ -66,7 +73,7 @@ class Effect:
 
 
 @cache
-def effect_of(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, ...] = ()) -> Effect:
+def compute_effect(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, ...] = ()) -> Effect:
     """Return the effect of writes and other changes."""
     writes = [exchange for exchange in exchanges if exchange.has_changed]
     removed = set[Item]()
@@ -81,9 +88,17 @@ def effect_of(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, ...] 
     plain_added, named_added = _split(tuple(filter(None, latest.values())))
     plain = frozenset(plain_removed), frozenset(plain_added)
     named = frozenset(named_removed), frozenset(named_added)
-    breaches = frozenset([breach for exchange in writes for breach in _breaches(exchange)])
+    breaches = frozenset([breach for exchange in writes for breach in _find_breaches(exchange)])
     successes = sum(1 for before, after in outside if _has_succeeded(after) and not _has_succeeded(before))
-    return Effect(exchanges, outside, shared(frozenset(latest)), shared(breaches), successes, shared(plain), shared(named))
+    return Effect(
+        exchanges,
+        outside,
+        intern_value(frozenset(latest)),
+        intern_value(breaches),
+        successes,
+        intern_value(plain),
+        intern_value(named),
+    )
 
 
 class Outcome(Struct, frozen=True, gc=False):
@@ -112,32 +127,32 @@ class Outcomes:
         self._removals = removals
         self._has_symmetry = has_symmetry
         self._keeps_counted = keeps_counted
-        self._plain = cache(applied)
-        self._named = cache(self._renamed)
+        self._plain = cache(apply_difference)
+        self._named = cache(self._apply_and_canonicalize)
         self._known: dict[Items, Items] = {}
 
-    def of(self, items: Items, effect: Effect) -> Outcome:
+    def apply(self, items: Items, effect: Effect) -> Outcome:
         """Return the outcome of an effect."""
         plain, named = _split(items)
         found = self._named(named, effect.named)
         items = self._plain(plain, effect.plain) + found.items
         return Outcome(self._known.setdefault(items, items), found.renaming, found.same, found.removals)
 
-    def _renamed(self, named: Items, difference: Difference) -> Outcome:
-        items = applied(named, difference)
+    def _apply_and_canonicalize(self, named: Items, difference: Difference) -> Outcome:
+        items = apply_difference(named, difference)
         removals = self._removals(items) if self._removals else ()
         for removal in removals:
-            items = applied(items, removal.named)
+            items = apply_difference(items, removal.named)
         kept = [*filterfalse(reductions.is_rejected, items)]
         if not self._keeps_counted:
-            kept = reductions.without_counted(kept)
+            kept = reductions.drop_counted_pods(kept)
         if self._removals:
-            kept = shortcuts.without_strays(shortcuts.with_retired(kept))
-        items, renaming = canonical(kept) if self._has_symmetry else compacted(kept)
-        return Outcome(shared(items), renaming, automorphisms(items) if self._has_symmetry else (), removals)
+            kept = shortcuts.drop_stray_containers(shortcuts.retire_finished_pods(kept))
+        items, renaming = canonicalize(kept) if self._has_symmetry else compact(kept)
+        return Outcome(intern_value(items), renaming, find_automorphisms(items) if self._has_symmetry else (), removals)
 
 
-def applied(items: Items, difference: Difference) -> Items:
+def apply_difference(items: Items, difference: Difference) -> Items:
     """Return the objects after a change, in the order of their keys."""
     removed, added = difference
     return tuple(sorted({*items} - removed | added, key=BY_KEY))
@@ -146,10 +161,10 @@ def applied(items: Items, difference: Difference) -> Items:
 @lru_cache(1 << 16)
 def _split(items: Items) -> tuple[Items, Items]:
     """Return the objects without tokens, and the others."""
-    return tuple([item for item in items if not item.tokens]), shared(tuple([item for item in items if item.tokens]))
+    return tuple([item for item in items if not item.tokens]), intern_value(tuple([item for item in items if item.tokens]))
 
 
-def _breaches(exchange: Exchange) -> Iterator[str]:
+def _find_breaches(exchange: Exchange) -> Iterator[str]:
     """Yield the forbidden things that a successful write has done."""
     request = exchange.request
     before = exchange.before

@@ -17,7 +17,7 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, effect_of
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -27,13 +27,21 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     REPLICA,
     Delay,
     State,
-    in_etcd,
-    postponed,
+    postpone,
+    select_stored,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move, Steps, dropped, prefixes, spent
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
+    A_USER,
+    FAULTS,
+    Move,
+    Steps,
+    make_dropped_move,
+    spend_budget,
+    split_at_writes,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Lost, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
-from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, acquired
+from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, try_acquire
 from kubeproof.impl.release import Behaviour
 
 CRASH = "crash"
@@ -63,40 +71,40 @@ class Faults:
         self._masters = masters
         self._etcd = etcd
 
-    def moves(self, state: State) -> Iterator[Move]:
+    def generate_moves(self, state: State) -> Iterator[Move]:
         """Yield the faults that can happen in a state."""
         fault = self.fault
-        after = spent(state, FAULTS)
+        after = spend_budget(state, FAULTS)
         if fault in (NODE, NONE) or (fault == PAUSE and self._masters == 1):
             return
         if after is None:
-            yield dropped(fault, FAULTS)
+            yield make_dropped_move(fault, FAULTS)
         elif fault == MACHINE:
-            yield from self._machine(state, after)
+            yield from self._lose_machine(state, after)
         elif fault == RESTORE:
-            yield self._restored(after)
+            yield self._restore_backup(after)
         elif fault in (API_SERVER, ETCD_LEADER):
-            yield from self._unanswered(fault, state, after)
+            yield from self._lose_response(fault, state, after)
         else:
-            yield from self._deposed(fault, state, after)
+            yield from self._depose_leader(fault, state, after)
 
-    def _deposed(self, name: str, state: State, after: State) -> Iterator[Move]:
+    def _depose_leader(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the ways in which a leader loses its Lease, also between two of its writes."""
-        if not takes_over():
+        if not can_standby_take_over():
             return
         steps = self._steps
         for process, task in LEADERS.items():
-            delays = tuple([new for delay in state.delays if (new := _inherited(name, delay, process))])
+            delays = tuple([new for delay in state.delays if (new := _carry_over(name, delay, process))])
             former = set(state.past.former)
             if name == PAUSE:  # Only a paused leader survives the loss of its Lease.
                 former.add(process)
             deposed = replace(after, delays=delays, past=after.past._replace(former=tuple(sorted(former))))
-            yield steps.taken(Move(name, deposed, task, effect_of(), costs=FAULTS))
-            for sync in steps.possible(state):
+            yield steps.complete_move(Move(name, deposed, task, compute_effect(), costs=FAULTS))
+            for sync in steps.list_enabled_syncs(state):
                 if sync.task.process != process:
                     continue
-                for effect, _ in prefixes(sync.effect)[1:]:
-                    yield steps.taken(Move(name, deposed, sync.task, effect, costs=FAULTS))
+                for effect, _ in split_at_writes(sync.effect)[1:]:
+                    yield steps.complete_move(Move(name, deposed, sync.task, effect, costs=FAULTS))
             if process == SCHEDULER and not steps.syncs.release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY):
                 yield from self._start_stale_scheduler(name, state, deposed)
 
@@ -107,58 +115,60 @@ class Faults:
         """
         if self._masters == 1 or not deposed.left.delays:
             return
-        bindings = [sync for sync in self._steps.possible(state) if sync.task.process == SCHEDULER]
+        bindings = [sync for sync in self._steps.list_enabled_syncs(state) if sync.task.process == SCHEDULER]
         for last, stale in permutations(bindings, 2):
             if last.task.name != stale.task.name:
-                _, requests = prefixes(stale.effect)[0]
+                _, requests = split_at_writes(stale.effect)[0]
                 delay = Delay(CURRENT, stale.task, "", requests)
-                yield self._steps.taken(Move(name, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
+                yield self._steps.complete_move(Move(name, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
 
-    def _unanswered(self, name: str, state: State, after: State) -> Iterator[Move]:
+    def _lose_response(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
         steps = self._steps
         if name != ETCD_LEADER:
-            after = replace(after, delays=tuple([_reconnected(delay) for delay in after.delays]))
-        yield steps.taken(Move(name, after, A_USER, effect_of(), costs=FAULTS))
-        for sync in steps.possible(after):
+            after = replace(after, delays=tuple([_reconnect(delay) for delay in after.delays]))
+        yield steps.complete_move(Move(name, after, A_USER, compute_effect(), costs=FAULTS))
+        for sync in steps.list_enabled_syncs(after):
             for number, exchange in enumerate(sync.effect.exchanges):
                 if not exchange.has_changed:
                     continue
                 for is_applied in (True, False):
                     failed = steps.syncs.failed(state.items, sync, Lost(number, is_applied))
                     move = Move(name, after, sync.task, failed.effect, costs=FAULTS)
-                    yield from steps.with_misses(state, move, failed.awaited)
+                    yield from steps.branch_on_misses(state, move, failed.awaited)
                     if not is_applied and after.left.delays:
-                        request = postponed(exchange)
-                        if request.key in _changed_after(failed.effect, number):
+                        request = postpone(exchange)
+                        if request.key in _find_later_changes(failed.effect, number):
                             request = request.outdated
-                        yield steps.taken(replace(move, begun=Delay(NETWORK, sync.task, "", (request,))))
+                        yield steps.complete_move(replace(move, begun=Delay(NETWORK, sync.task, "", (request,))))
 
-    def _machine(self, state: State, after: State) -> Iterator[Move]:
+    def _lose_machine(self, state: State, after: State) -> Iterator[Move]:
         """Yield the losses of a control-plane node, with its API server, its member of etcd, and perhaps a leader."""
         lost = state.past.lost_machines + 1
         if loses_quorum(self._masters, lost, self._etcd):
-            yield self._restored(replace(after, past=after.past._replace(lost_machines=0)))
+            yield self._restore_backup(replace(after, past=after.past._replace(lost_machines=0)))
             return
         is_last = lost == self._masters
         after = replace(after, past=after.past._replace(lost_machines=0 if is_last else lost))
-        moves = [*self._deposed(MACHINE, state, after)]
+        moves = [*self._depose_leader(MACHINE, state, after)]
         if is_last:
             for move in moves:
                 yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE])))
         else:
-            moves += self._unanswered(API_SERVER, state, after)
+            moves += self._lose_response(API_SERVER, state, after)
             yield from moves
 
-    def _restored(self, state: State) -> Move:
+    def _restore_backup(self, state: State) -> Move:
         """Return the loss of etcd's quorum, after which the backup is restored and all components restart."""
         backup = next((delay for delay in state.delays if delay.holder == BACKUP), None)
-        current = in_etcd(state.items)
+        current = select_stored(state.items)
         old = [Item(item.text.replace(OUTDATED, LATEST)) for item in backup.items] if backup else current
         changes = (*[(item, None) for item in current if item not in old], *[(None, item) for item in old if item not in current])
         past = state.past._replace(former=(), is_restored=state.past.is_restored or bool(changes))
-        effect = effect_of((), changes)
-        move = self._steps.taken(Move(RESTORE, replace(state, delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS))
+        effect = compute_effect((), changes)
+        move = self._steps.complete_move(
+            Move(RESTORE, replace(state, delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS)
+        )
         marks = [OUTAGE, WRITES_LOST] if changes else [OUTAGE]
         return replace(move, after=replace(move.after, marks=frozenset(marks)))
 
@@ -168,17 +178,17 @@ def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
     return etcd == STACKED and masters - lost <= masters // 2
 
 
-def _changed_after(effect: Effect, number: int) -> set[str]:
+def _find_later_changes(effect: Effect, number: int) -> set[str]:
     """Return the keys of the objects that change after the request with this index."""
     return {exchange.request.key for exchange in effect.exchanges[number + 1 :] if exchange.has_changed}
 
 
-def _inherited(fault: str, delay: Delay, process: str) -> Delay | None:
+def _carry_over(fault: str, delay: Delay, process: str) -> Delay | None:
     """Return what becomes of a delay when the leader of `process` loses its Lease, or None if it ends with that leader."""
     if delay.task.process != process:
         return delay
     if delay.holder != CURRENT:
-        return _reconnected(delay)
+        return _reconnect(delay)
     if fault == PAUSE:
         return delay._replace(holder=FORMER)
     if fault != CRASH and delay.is_in_flight:
@@ -187,19 +197,19 @@ def _inherited(fault: str, delay: Delay, process: str) -> Delay | None:
     return None
 
 
-def _reconnected(delay: Delay) -> Delay:
+def _reconnect(delay: Delay) -> Delay:
     """Return a delay after a client has listed again. Only a client with a bug accepts the state of an API server that lags."""
     return delay._replace(holder=CURRENT) if delay.holder == REPLICA else delay
 
 
 @cache
-def takes_over() -> bool:
+def can_standby_take_over() -> bool:
     """Whether the elector of a standby acquires a Lease that its holder has stopped renewing."""
     leases = Leases(1)
     locks: Any = leases.initial()
     has_acquired = False
     for identity in ("leader", "standby"):
-        election = acquired(identity, 0)
+        election = try_acquire(identity, 0)
         response = None
         try:
             while True:

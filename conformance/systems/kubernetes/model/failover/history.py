@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGET
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Past
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.users import EVICT, SCALE
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, of
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, select_collection
 from kubeproof.impl.controllers.pods import is_deleted, is_ready
 
 BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER = "budget exceeded", "collected after its owner"
@@ -29,21 +29,23 @@ def record(workload: Workload, move: Move) -> Move:
     after = move.after
     for write in move.effect.exchanges:
         if write.has_changed:
-            after = replace(after, past=_extend(after.past, workload, move, write), marks=after.marks | _mark(move, write))
+            after = replace(
+                after, past=_extend_past(after.past, workload, move, write), marks=after.marks | _find_marks(move, write)
+            )
     return replace(move, after=after)
 
 
-def _extend(past: Past, workload: Workload, move: Move, write: Exchange) -> Past:
+def _extend_past(past: Past, workload: Workload, move: Move, write: Exchange) -> Past:
     if move.name == SCALE:
         return past._replace(sizes=(*past.sizes, write.request.value["body"]["spec"][workload.size_field]))
     assert write.before is not None
     is_owner_removed = write.before.collection == workload.resource.plural and write.served.after is None
-    if is_owner_removed and any(pod.owner == write.before.uid for pod in of(move.after.items, "pods")):
+    if is_owner_removed and any(pod.owner == write.before.uid for pod in select_collection(move.after.items, "pods")):
         return past._replace(has_left_dependents=True)
     return past
 
 
-def _mark(move: Move, write: Exchange) -> set[str]:
+def _find_marks(move: Move, write: Exchange) -> set[str]:
     assert write.before is not None
     if move.name == EVICT and is_ready(write.before.value) and _lacks_healthy_pods(move.after.items):
         return {BUDGET_EXCEEDED}
@@ -53,6 +55,6 @@ def _mark(move: Move, write: Exchange) -> set[str]:
 
 
 def _lacks_healthy_pods(items: Items) -> bool:
-    (budget,) = of(items, BUDGETS)
-    healthy = [pod for pod in of(items, "pods") if is_ready(pod.value) and not is_deleted(pod.value)]
+    (budget,) = select_collection(items, BUDGETS)
+    healthy = [pod for pod in select_collection(items, "pods") if is_ready(pod.value) and not is_deleted(pod.value)]
     return bool(len(healthy) < budget.value["spec"]["minAvailable"])

@@ -16,15 +16,15 @@ from kubeproof.conformance.explore.system import Event, Model, Property, Recover
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Sent, Stored, View
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import REPLICA_SET
-from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import has_room
+from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import is_within_capacity
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leading, Leases
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe, set_release
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate
-from kubeproof.conformance.systems.kubernetes.model.normalization import without_old_status
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, new, new_node
+from kubeproof.conformance.systems.kubernetes.model.normalization import drop_stale_status
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, create_node, create_object
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Component, Program, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.model.users import send
@@ -66,21 +66,25 @@ def model(
     observes each change in a separate step. Otherwise see `lazy_delivery`.
     """
     template = {"selector": {"matchLabels": LABELS}, "template": POD, "replicas": replicas}
-    setup = (ACCOUNT, *[new_node(f"node-{number}") for number in range(nodes)], new(REPLICA_SETS, "web", spec=template))
+    setup = (
+        ACCOUNT,
+        *[create_node(f"node-{number}") for number in range(nodes)],
+        create_object(REPLICA_SETS, "web", spec=template),
+    )
     programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
     injected = Bugs(bugs)
-    controllers = (replica_set(injected.of(ControllerBugs())),)
-    manager = Manager(lambda _: controllers, injected.of(ClientBugs()), lag=lag, is_normalized=True)
+    controllers = (replica_set(injected.apply_to(ControllerBugs())),)
+    manager = Manager(lambda _: controllers, injected.apply_to(ClientBugs()), lag=lag, is_normalized=True)
     scheduler = SchedulerProgram(
-        injected.of(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_normalized=True, waits=False
+        injected.apply_to(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_normalized=True, waits=False
     )
     for master in range(masters):
         for lock, (name, component) in enumerate({"manager": manager, "scheduler": scheduler}.items()):
-            program = component if every_order else LazyDelivery(component, without_old_status)
+            program = component if every_order else LazyDelivery(component, drop_stale_status)
             may_crash = fault in ("crash", "partition")
             programs[f"{name} {master}"] = Leading(set_release(program, release), f"{name} {master}", lock, may_crash=may_crash)
 
-    def operations(view: View) -> Iterator[tuple[Event, Sent]]:
+    def generate_operations(view: View) -> Iterator[tuple[Event, Sent]]:
         if deletions:
             for pod in view.all("pods"):
                 yield Event("delete pod", costs="deletions"), send("DELETE", PODS.path(DEFAULT, pod["metadata"]["name"]))
@@ -89,7 +93,7 @@ def model(
                 yield Event("scale", costs="scalings"), send("PATCH", REPLICA_SET, {"spec": {"replicas": count}})
 
     watches = {name: program.paths for name, program in programs.items()}
-    server = Api(setup, watches, is_normalized=True, operations=operations, release=release)
+    server = Api(setup, watches, is_normalized=True, operations=generate_operations, release=release)
     budgets = {"crashes": 0, "pauses": 0, "deletions": deletions, "scalings": scalings, LATE: 1 if fault == "partition" else 0}
     budgets["pauses" if fault == "pause" else "crashes"] = faults if fault != "none" else 0
     system = Programs({API: server, **programs}, has_late_writes=fault == "partition")
@@ -99,9 +103,9 @@ def model(
         messages_max=0,
         chain_max=CHAIN_MAX,
         budgets=budgets,
-        symmetry=_alike(masters) if symmetry else None,
-        observable=tuple(_observable(server, replicas)),
-        recoverable=(_recovery(server, tuple(budgets)),),
+        symmetry=_define_symmetry(masters) if symmetry else None,
+        observable=tuple(_define_hazards(server, replicas)),
+        recoverable=(_define_recovery(server, tuple(budgets)),),
         describe=describe,
         narrate=partial(narrate, system),
         preventions=PREVENTIONS,
@@ -110,40 +114,42 @@ def model(
     )
 
 
-def _observable(server: Api, replicas: int) -> Iterator[Property]:
-    def no_more_pods(state: Any) -> bool:
+def _define_hazards(server: Api, replicas: int) -> Iterator[Property]:
+    def has_no_surplus(state: Any) -> bool:
         if not isinstance(state, Stored):
             return True
         view = View(server, state)
         wanted: int = view.all("replicasets")[0]["spec"]["replicas"]
         return len(view.all("pods")) <= max(replicas, wanted)
 
-    def rooms(state: Any) -> bool:
-        return not isinstance(state, Stored) or has_room(View(server, state), None)
+    def has_no_overcommit(state: Any) -> bool:
+        return not isinstance(state, Stored) or is_within_capacity(View(server, state), None)
 
-    def one_leader(one: Any, other: Any) -> bool:
+    def has_one_leader(one: Any, other: Any) -> bool:
         one, other = (each.before if isinstance(each, Suspended) else each for each in (one, other))
-        return not (_works(one) and _works(other) and type(one) is type(other))
+        return not (_is_active(one) and _is_active(other) and type(one) is type(other))
 
-    yield Property("more_pods", "There are more pods than were ever requested.", no_more_pods)
-    yield Property("two_leaders", "Two leaders of the same kind are active at the same time.", one_leader, 2)
-    yield Property("overcommitted_node", "A node has more pods than it has capacity for.", rooms)
+    yield Property("more_pods", "There are more pods than were ever requested.", has_no_surplus)
+    yield Property("two_leaders", "Two leaders of the same kind are active at the same time.", has_one_leader, 2)
+    yield Property("overcommitted_node", "A node has more pods than it has capacity for.", has_no_overcommit)
 
 
-def _works(state: Any) -> bool:
+def _is_active(state: Any) -> bool:
     return isinstance(state, Scheduling) or (isinstance(state, Managing) and state.workers is not None)
 
 
-def _recovery(server: Api, without: tuple[str, ...]) -> Recoverable:
-    def runs(*states: Any) -> bool:
+def _define_recovery(server: Api, without: tuple[str, ...]) -> Recoverable:
+    def are_all_bound(*states: Any) -> bool:
         view = View(server, states[0])
         pods = view.all("pods")
         return len(pods) == view.all("replicasets")[0]["spec"]["replicas"] and all(pod["spec"].get("nodeName") for pod in pods)
 
-    return Recoverable("no_lost_pod", "All replicas can get a node again, without further faults.", runs, without=without)
+    return Recoverable(
+        "no_lost_pod", "All replicas can get a node again, without further faults.", are_all_bound, without=without
+    )
 
 
-def _alike(masters: int) -> Symmetry:
+def _define_symmetry(masters: int) -> Symmetry:
     """Return the symmetry of the control-plane nodes, which are interchangeable together with their components."""
     # Components 0 and 1 are the API server and the Leases. Then each node has a manager and a scheduler.
     blocks = tuple([(2 + 2 * master, 3 + 2 * master) for master in range(masters)])
@@ -151,12 +157,12 @@ def _alike(masters: int) -> Symmetry:
     def rename(value: Any, numbers: tuple[int, ...]) -> Any:
         masters = {old: (numbers[block[0]] - 2) // 2 for old, block in enumerate(blocks)}
         names = {f"{name} {old}": f"{name} {new}" for old, new in masters.items() for name in ("manager", "scheduler")}
-        return _renamed(value, numbers, names)
+        return _permute(value, numbers, names)
 
     return Symmetry((blocks,), rename)
 
 
-def _renamed(value: Any, numbers: tuple[int, ...], names: Mapping[str, str]) -> Any:
+def _permute(value: Any, numbers: tuple[int, ...], names: Mapping[str, str]) -> Any:
     """Permute the control-plane nodes in a state or message. Only Leases and their requests name them."""
     if isinstance(value, Component):
         return Component(numbers[value])
@@ -165,6 +171,6 @@ def _renamed(value: Any, numbers: tuple[int, ...], names: Mapping[str, str]) -> 
     if isinstance(value, Managing | Scheduling | Stored | Sent):
         return value
     if isinstance(value, tuple):
-        parts = [_renamed(part, numbers, names) for part in value]
+        parts = [_permute(part, numbers, names) for part in value]
         return type(value)(*parts) if hasattr(value, "_fields") else tuple(parts)
     return value

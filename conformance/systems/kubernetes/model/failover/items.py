@@ -1,6 +1,6 @@
 """Interned, normalized API objects, of which the states of the failover model consist.
 
-An `Item` is decoded once, and equal items are the same Python object, so states are cheap to hash and compare. `stored`
+An `Item` is decoded once, and equal items are the same Python object, so states are cheap to hash and compare. `normalize_stored`
 normalizes an object first. It replaces generated names, UIDs, versions and times by fixed values, and drops the fields on which
 no component acts. Otherwise equal situations would be different states.
 
@@ -65,11 +65,11 @@ class Item:
         return f"Item({self.text!r})"
 
     @classmethod
-    def of(cls, value: Object) -> Item:
+    def intern(cls, value: Object) -> Item:
         """Return the item of a value, without normalizing it."""
         return cls(json.dumps(value, sort_keys=True))
 
-    def renamed(self, renaming: Mapping[str, str]) -> Item:
+    def rename(self, renaming: Mapping[str, str]) -> Item:
         """Return the item with its tokens replaced. The renaming must cover all of them."""
         new = tuple([renaming[token] for token in self.tokens])
         if new not in self._renamed:
@@ -124,27 +124,27 @@ class Renaming(dict[str, str]):
 
     def __init__(self, pairs: Iterable[tuple[str, str]]) -> None:
         super().__init__(pairs)
-        self.item: Callable[[Item], Item] = cache(lambda item: item.renamed(self))
+        self.item: Callable[[Item], Item] = cache(lambda item: item.rename(self))
 
     @cached_property
     def inverse(self) -> Renaming:
         """The renaming that undoes this one."""
-        return Renaming.of(tuple([(new, old) for old, new in self.items()]))
+        return Renaming.intern(tuple([(new, old) for old, new in self.items()]))
 
     @staticmethod
     @cache
-    def of(pairs: tuple[tuple[str, str], ...]) -> Renaming:
+    def intern(pairs: tuple[tuple[str, str], ...]) -> Renaming:
         """Return the same Python object for equal pairs."""
         return Renaming(pairs)
 
 
 @cache
-def shared(value: Shared) -> Shared:
+def intern_value(value: Shared) -> Shared:
     """Return the same Python object for equal values, which saves memory, and time when they are compared."""
     return value
 
 
-def stored(value: Object, token: str) -> Item:
+def normalize_stored(value: Object, token: str) -> Item:
     """Normalize an object that the API server has stored, and return its item. A pod gets this token."""
     kind = value["kind"]
     metadata = dict(value["metadata"])
@@ -155,23 +155,23 @@ def stored(value: Object, token: str) -> Item:
     if kind == "Deployment":
         metadata.pop("annotations", None)
     metadata |= {"uid": token if kind == "Pod" else f"{kind}:{metadata['name']}", "resourceVersion": "2", "generation": 1}
-    status = {"status": _status(kind, value.get("status") or {}, "ownerReferences" in metadata)} if "spec" in value else {}
+    status = {"status": _reduce_status(kind, value.get("status") or {}, "ownerReferences" in metadata)} if "spec" in value else {}
     item = Item(_TIME.sub(timestamp(START), json.dumps(value | {"metadata": metadata} | status, sort_keys=True)))
     if kind in _KEPT_TIMES and (time := value["status"].get(_KEPT_TIMES[kind])):
-        return Item.of(item.value | {"status": item.value["status"] | {_KEPT_TIMES[kind]: time}})
+        return Item.intern(item.value | {"status": item.value["status"] | {_KEPT_TIMES[kind]: time}})
     return item
 
 
 def make_clock(minutes: int) -> Item:
     """Return the clock of a CronJob, so many minutes after its creation."""
     metadata = {"name": "clock", "uid": "clock"}
-    return Item.of({"kind": "Clock", "metadata": metadata, "minutes": minutes, "time": START + 60 * minutes})
+    return Item.intern({"kind": "Clock", "metadata": metadata, "minutes": minutes, "time": START + 60 * minutes})
 
 
-def _status(kind: str, status: Object, is_owned: bool) -> Object:
+def _reduce_status(kind: str, status: Object, is_owned: bool) -> Object:
     """Return the part of a status on which some component acts."""
 
-    def only(*names: str) -> Object:
+    def pick(*names: str) -> Object:
         return {name: status[name] for name in names if status.get(name)}
 
     ready: list[Any] = [each for each in status.get("conditions") or () if each["type"] == "Ready"]
@@ -179,21 +179,21 @@ def _status(kind: str, status: Object, is_owned: bool) -> Object:
         case "Pod":
             is_ready = any(each["status"] == "True" for each in ready)
             condition = {"type": "Ready", "status": "True", "lastTransitionTime": timestamp(START)}
-            return only("phase", "qosClass", "reason") | ({"conditions": [condition]} if is_ready else {})
+            return pick("phase", "qosClass", "reason") | ({"conditions": [condition]} if is_ready else {})
         case "Node":
-            return only("allocatable") | {"conditions": [{"type": "Ready", "status": each["status"]} for each in ready]}
+            return pick("allocatable") | {"conditions": [{"type": "Ready", "status": each["status"]} for each in ready]}
         case "ReplicaSet":  # the API server requires that the other two counts are not lower
             available = status.get("availableReplicas", 0) if is_owned else 0
             return dict.fromkeys(("availableReplicas", "readyReplicas", "replicas"), available)
         case "StatefulSet":
-            return {"replicas": 0} | only("currentRevision", "collisionCount")
+            return {"replicas": 0} | pick("currentRevision", "collisionCount")
         case "Job":
-            return only("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime")
+            return pick("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime")
         case "PersistentVolumeClaim":
-            return only("phase")
+            return pick("phase")
         case "CronJob":
             active = [{name: job[name] for name in job if name != "resourceVersion"} for job in status.get("active") or ()]
             return {"active": active} if active else {}
         case "PodDisruptionBudget":
-            return only("observedGeneration", "currentHealthy", "desiredHealthy", "disruptionsAllowed")
-    return only("collisionCount")
+            return pick("observedGeneration", "currentHealthy", "desiredHealthy", "disruptionsAllowed")
+    return pick("collisionCount")

@@ -32,8 +32,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     DeletedReplicaSet,
     Job,
     StatefulSetWithClaims,
-    of,
-    running_containers,
+    list_running_containers,
+    select_collection,
 )
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import DEPLOYMENTS, STATEFUL_SETS
@@ -123,7 +123,7 @@ CONVERGES = "no_lost_pod"
 KEEPS_WRITES = "no_lost_write"
 
 
-def preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
+def list_preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
     """Return what prevents each hazard. For an outage, that depends on how the control plane fails, and how often."""
     if fault == RESTORE:
         outage = "none, as this fault takes etcd's quorum at any size; fault=machine shows how many lost nodes a cluster survives"
@@ -153,18 +153,18 @@ class Properties:
         self._fixes = fixes
         self._workload = steps.settings.workload
         self._replicas = steps.settings.replicas
-        self._facts = cache(self._facts_of)
+        self._facts = cache(self._compute_facts)
         self._has_surplus = cache(self._find_surplus)
 
-    def guarantees(self) -> tuple[Property, ...]:
+    def define_guarantees(self) -> tuple[Property, ...]:
         """Return the invariants. A restore that loses writes voids the guarantees about these writes."""
         facts = self._facts
 
-        def bound_once(state: State) -> bool:
+        def is_bound_once(state: State) -> bool:
             return BOUND_AGAIN not in state.marks and (state.past.is_restored or not facts(state.items).pod_runs_twice)
 
         invariants = [
-            Property("bound_once", "A pod is bound once, and runs on no other node.", bound_once),
+            Property("bound_once", "A pod is bound once, and runs on no other node.", is_bound_once),
             Property(
                 KEEPS_WRITES,
                 "No write replaces or deletes what was acknowledged after its sender had read the object.",
@@ -180,7 +180,7 @@ class Properties:
             invariants.append(ordinals)
         return tuple(invariants)
 
-    def hazards(self, *, may_stop: bool) -> tuple[Property, ...]:
+    def define_hazards(self, *, may_stop: bool) -> tuple[Property, ...]:
         """Return the applicable hazards, each as the property that it is absent. `may_stop` adds those of a total outage."""
         facts = self._facts
         absent: dict[str, Callable[[State], bool]] = {
@@ -194,11 +194,11 @@ class Properties:
             absent["outage"] = lambda state: OUTAGE not in state.marks
             absent["lost_write"] = lambda state: WRITES_LOST not in state.marks
             absent["duplicate_pod"] = lambda state: not (state.past.is_restored and facts(state.items).name_runs_twice)
-        for name, is_present in self._own_hazards():
+        for name, is_present in self._define_workload_hazards():
             absent[name] = _negate(is_present)
         return tuple([Property(name, HAZARDS[name].sentence, holds) for name, holds in absent.items()])
 
-    def exceptions(self) -> dict[str, str]:
+    def list_exceptions(self) -> dict[str, str]:
         """Return the guarantees that Kubernetes does not give for this workload, each with the reason.
 
         The search still checks what remains of them, but never reports that they hold.
@@ -215,12 +215,12 @@ class Properties:
             reasons[CONVERGES] = "Kubernetes does not guarantee it with `whenScaled: Delete`: see the hazard missing_pod"
         return reasons
 
-    def convergence(self, without: Iterable[str]) -> Recoverable:
+    def define_convergence(self, without: Iterable[str]) -> Recoverable:
         """Return the property that the workload can converge from every state."""
         sentence = "The workload can converge again, without further faults and without help from users."
         return Recoverable(CONVERGES, sentence, lambda state: self._facts(state.items).has_converged, without=tuple(without))
 
-    def _own_hazards(self) -> Iterator[tuple[str, Callable[[State], bool]]]:
+    def _define_workload_hazards(self) -> Iterator[tuple[str, Callable[[State], bool]]]:
         """Yield the hazards that only some workloads have, each with its condition."""
         workload = self._workload
         if workload.resource == STATEFUL_SETS:
@@ -233,7 +233,7 @@ class Properties:
                 yield "missing_pod", self._has_missing_pod
             case CronJob():
                 yield "unexpected_job", self._has_unexpected_job
-                yield "concurrent_jobs", lambda state: len(_unfinished_jobs(state.items)) > 1
+                yield "concurrent_jobs", lambda state: len(_list_unfinished_jobs(state.items)) > 1
             case BudgetedReplicaSet():
                 yield "exceeded_budget", lambda state: BUDGET_EXCEEDED in state.marks
             case DeletedReplicaSet() if workload.policy == ORPHAN:
@@ -245,42 +245,51 @@ class Properties:
         """Whether a claim is being deleted although no user has ever scaled down."""
         if any(later < earlier for earlier, later in pairwise((self._replicas, *state.past.sizes))):
             return False
-        return any(is_deleted(claim.value) for claim in of(state.items, CLAIMS))
+        return any(is_deleted(claim.value) for claim in select_collection(state.items, CLAIMS))
 
     def _has_missing_pod(self, state: State) -> bool:
         """Whether the controller is idle without a pod, and no component is about to do anything that could requeue it."""
-        if not state.past.idle or state.delays or of(state.items, OUTAGES) or self._steps.possible(state):
+        if (
+            not state.past.idle
+            or state.delays
+            or select_collection(state.items, OUTAGES)
+            or self._steps.list_enabled_syncs(state)
+        ):
             return False
-        return bool(len(of(state.items, "pods")) < self._workload.own(state.items).value["spec"]["replicas"])
+        return bool(
+            len(select_collection(state.items, "pods")) < self._workload.find_object(state.items).value["spec"]["replicas"]
+        )
 
     def _has_unexpected_job(self, state: State) -> bool:
         """Whether the Job of the latest time is not listed, and no sync or delayed request of the CronJob changes that."""
-        (clock,) = of(state.items, CLOCKS)
+        (clock,) = select_collection(state.items, CLOCKS)
         latest = f"{NAME}-{int(clock.value['time']) // 60}"
-        listed = [job["name"] for job in self._workload.own(state.items).value["status"].get("active", ())]
-        if latest in listed or latest not in _unfinished_jobs(state.items) or state.delays:
+        listed = [job["name"] for job in self._workload.find_object(state.items).value["status"].get("active", ())]
+        if latest in listed or latest not in _list_unfinished_jobs(state.items) or state.delays:
             return False
-        return all(sync.task.kind != "cronjobs" for sync in self._steps.possible(state))
+        return all(sync.task.kind != "cronjobs" for sync in self._steps.list_enabled_syncs(state))
 
-    def _facts_of(self, items: Items) -> Facts:
-        running = running_containers(items)
+    def _compute_facts(self, items: Items) -> Facts:
+        running = list_running_containers(items)
         return Facts(
             # Each pod requests a whole node.
-            is_overcommitted=_repeats([pod.node for pod in of(items, "pods") if pod.node and not has_ended(pod.value)]),
-            pod_runs_twice=_repeats([containers.uid for containers in running]),
-            name_runs_twice=_repeats([containers.name for containers in running]),
-            succeeded=sum([job.value["status"].get("succeeded", 0) for job in of(items, "jobs")]),
-            repeats_work=any(_has_all_completions(owner) for owner, _ in _active(items) if owner.collection == "jobs"),
-            has_converged=self._workload.has_converged(items) and not of(items, OUTAGES),
+            is_overcommitted=_has_duplicates(
+                [pod.node for pod in select_collection(items, "pods") if pod.node and not has_ended(pod.value)]
+            ),
+            pod_runs_twice=_has_duplicates([containers.uid for containers in running]),
+            name_runs_twice=_has_duplicates([containers.name for containers in running]),
+            succeeded=sum([job.value["status"].get("succeeded", 0) for job in select_collection(items, "jobs")]),
+            repeats_work=any(_has_all_completions(owner) for owner, _ in _count_active_pods(items) if owner.collection == "jobs"),
+            has_converged=self._workload.has_converged(items) and not select_collection(items, OUTAGES),
         )
 
     def _find_surplus(self, items: Items, sizes: tuple[int, ...]) -> bool:
-        return any(count > self._count_requested(items, sizes, owner) for owner, count in _active(items))
+        return any(count > self._count_requested(items, sizes, owner) for owner, count in _count_active_pods(items))
 
     def _count_requested(self, items: Items, sizes: tuple[int, ...], owner: Item) -> int:
         """Return the most pods that an owner was ever asked for. Unless scaled, a Deployment's new ReplicaSet only grows."""
         if self._workload.resource == DEPLOYMENTS and not sizes:
-            wanted = self._workload.own(items).value["spec"]["template"]
+            wanted = self._workload.find_object(items).value["spec"]["template"]
             if fields.image(owner.value["spec"]["template"]) == fields.image(wanted):
                 return int(owner.value["spec"]["replicas"])
         return max((self._replicas, *sizes))
@@ -296,15 +305,15 @@ def _has_all_completions(job: Item) -> bool:
     return bool(status.get("succeeded", 0) + len(uncounted) >= job.value["spec"]["completions"])
 
 
-def _unfinished_jobs(items: Items) -> list[str]:
-    return [job.name for job in of(items, "jobs") if not is_finished(job.value)]
+def _list_unfinished_jobs(items: Items) -> list[str]:
+    return [job.name for job in select_collection(items, "jobs") if not is_finished(job.value)]
 
 
-def _active(items: Items) -> list[tuple[Item, int]]:
+def _count_active_pods(items: Items) -> list[tuple[Item, int]]:
     """Return each owner of active pods with their number."""
-    counts = Counter([pod.owner for pod in of(items, "pods") if is_active(pod.value)])
+    counts = Counter([pod.owner for pod in select_collection(items, "pods") if is_active(pod.value)])
     return [(item, counts[item.uid]) for item in items if item.collection != OUTAGES and item.uid in counts]
 
 
-def _repeats(values: list[str]) -> bool:
+def _has_duplicates(values: list[str]) -> bool:
     return len({*values}) < len(values)

@@ -24,7 +24,7 @@ def is_rejected(item: Item) -> bool:
     return item.collection == "pods" and "reason" in item.value["status"] and item.owner.startswith("ReplicaSet:")
 
 
-def without_counted(items: list[Item]) -> list[Item]:
+def drop_counted_pods(items: list[Item]) -> list[Item]:
     """Omit the pods of a Job that have ended and lost their finalizer, and exited containers without a pod.
 
     The garbage collectors for pods and for containers may do so at any time.
@@ -49,7 +49,7 @@ def matters_in_a_cache(item: Item) -> bool:
 
 
 @cache
-def decides_alone(collection: str, owner: Item) -> bool:
+def depends_only_on_cache(collection: str, owner: Item) -> bool:
     """Whether an owner's future syncs depend only on the cache of one collection, unless a user scales the workload.
 
     That is so for a Deployment that has been updated, and for its old ReplicaSet once that is scaled to 0. Their controllers
@@ -58,20 +58,20 @@ def decides_alone(collection: str, owner: Item) -> bool:
     """
     if owner.collection == "deployments":
         return collection == "replicasets" and fields.image(owner.value["spec"]["template"]) == NEW
-    return collection == "pods" and _is_given_up(owner)
+    return collection == "pods" and _is_scaled_to_zero(owner)
 
 
 @cache
-def without_availability(item: Item) -> Item:
+def drop_availability(item: Item) -> Item:
     """Zero the status of a ReplicaSet that its Deployment has scaled to 0. It can grow again only if a user scales."""
-    return Item.of(item.value | {"status": dict.fromkeys(item.value["status"], 0)}) if _is_given_up(item) else item
+    return Item.intern(item.value | {"status": dict.fromkeys(item.value["status"], 0)}) if _is_scaled_to_zero(item) else item
 
 
-def _is_given_up(item: Item) -> bool:
+def _is_scaled_to_zero(item: Item) -> bool:
     return item.collection == "replicasets" and bool(item.owner) and not item.value["spec"]["replicas"]
 
 
-def essential(body: Object) -> Object:
+def drop_unread_counts(body: Object) -> Object:
     """Remove from a status update the counters that states do not keep anyway (see `items`)."""
     return body | {"status": {name: value for name, value in body["status"].items() if name not in _UNREAD}}
 

@@ -11,25 +11,25 @@ from functools import lru_cache
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CONTAINERS, OUTAGES, Items
 
-_OF_NODES = frozenset(("nodes", CONTAINERS, OUTAGES))
+_NODE_COLLECTIONS = frozenset(("nodes", CONTAINERS, OUTAGES))
 
 
 @lru_cache(1 << 16)
-def of_workloads(items: Items) -> Items:
+def select_for_workloads(items: Items) -> Items:
     """Return the objects that concern the workload controllers."""
-    return tuple([item for item in items if item.collection not in _OF_NODES])
+    return tuple([item for item in items if item.collection not in _NODE_COLLECTIONS])
 
 
-def of_cluster(items: Items) -> Items:
+def select_for_cluster(items: Items) -> Items:
     """Return the objects that concern all other components."""
-    return tuple([item for item in items if item.collection in _OF_NODES or item.collection in ("pods", CLAIMS)])
+    return tuple([item for item in items if item.collection in _NODE_COLLECTIONS or item.collection in ("pods", CLAIMS)])
 
 
-def of_control_plane(items: Items) -> Items:
-    """Narrow the result of `of_cluster` to what concerns the scheduler and the node lifecycle controller."""
+def select_for_control_plane(items: Items) -> Items:
+    """Narrow the result of `select_for_cluster` to what concerns the scheduler and the node lifecycle controller."""
     return tuple([item for item in items if item.collection != CONTAINERS])
 
 
-def of_node(items: Items, node: str) -> Items:
-    """Narrow the result of `of_cluster` to what concerns one node's kubelet, and the eviction of its pods."""
+def select_for_node(items: Items, node: str) -> Items:
+    """Narrow the result of `select_for_cluster` to what concerns one node's kubelet, and the eviction of its pods."""
     return tuple([item for item in items if node in item.tokens])

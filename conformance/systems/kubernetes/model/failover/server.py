@@ -15,7 +15,7 @@ from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions
-from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, stored
+from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, normalize_stored
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import Bugs
@@ -29,7 +29,7 @@ from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
 
-NEW = "pod-999"
+NEW_POD_TOKEN = "pod-999"
 """The provisional token of the pod that a request creates."""
 EVICTION_PATH = "/eviction"
 
@@ -41,35 +41,35 @@ class Served(NamedTuple):
     body: Item
     after: Item | None
 
-    def response(self) -> Response:
+    def to_response(self) -> Response:
         """Return the response for the client."""
         return Response(self.code, self.body.value)
 
 
-def item_of(request: Request) -> Item:
+def intern_request(request: Request) -> Item:
     """Return a request as an item. Its key is that of its target, which has no name yet if the server generates one."""
-    return _item_of(request.method, request.path, request.url, tuple(request.headers.items()), request.body)
+    return _intern_request(request.method, request.path, request.url, tuple(request.headers.items()), request.body)
 
 
 @lru_cache(1 << 14)
-def _item_of(method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes) -> Item:
+def _intern_request(method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes) -> Item:
     resource, namespace = collection_of(path)
     body = json.loads(content) if content else None
     if body and method == "PUT" and path.endswith("/status") and resource != CRON_JOBS:
-        body = reductions.essential(body)
+        body = reductions.drop_unread_counts(body)
     name = path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
     name = name or (body or {})["metadata"].get("name", "")
-    return Item.of({"method": method, "url": url, "headers": dict(headers), "body": body, "key": f"{resource.plural}/{name}"})
+    return Item.intern({"method": method, "url": url, "headers": dict(headers), "body": body, "key": f"{resource.plural}/{name}"})
 
 
-def request_of(item: Item) -> Request:
+def rebuild_request(item: Item) -> Request:
     """Return the request that an item stands for."""
     value = item.value
     body = b"" if value["body"] is None else json.dumps(value["body"]).encode()
     return Request.to(value["method"], value["url"], value["headers"], body)
 
 
-def storage_key(item: Item) -> str:
+def make_storage_key(item: Item) -> str:
     """Return the key of an object in etcd."""
     namespace = "" if item.collection == "nodes" else f"{DEFAULT}/"
     return f"/registry/{item.collection}/{namespace}{item.name}"
@@ -82,9 +82,9 @@ class Api(Alone):
         self._has_scalings = has_scalings
         self._events: list[Event] = []
         super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs, settings=Settings(release=release))
-        self.handle(ACCOUNT.request())
-        self.serve = cache(self._renamed)
-        self._by_shape = cache(self._served)
+        self.handle(ACCOUNT.to_request())
+        self.serve = cache(self._serve_renamed)
+        self._by_shape = cache(self._serve_uncached)
         self.evict = cache(self._evict)
 
     def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
@@ -96,20 +96,20 @@ class Api(Alone):
         super().after_write(events)
         self._events += events
 
-    def _renamed(self, request: Item, before: Item | None, token: str) -> Served:
+    def _serve_renamed(self, request: Item, before: Item | None, token: str) -> Served:
         """Serve a request under canonical tokens, and translate the result back. A pod that it creates gets `token`."""
-        aliases = {token: NEW}
+        aliases = {token: NEW_POD_TOKEN}
         counts = Counter[str]()
         tokens = before.tokens + request.tokens if before else request.tokens
         for mentioned in dict.fromkeys(tokens):
             kind = mentioned.partition("-")[0]
             aliases[mentioned] = f"{kind}-{counts[kind]}"
             counts[kind] += 1
-        code, body, after = self._by_shape(request.renamed(aliases), before and before.renamed(aliases))
+        code, body, after = self._by_shape(request.rename(aliases), before and before.rename(aliases))
         back = {new: old for old, new in aliases.items()}
-        return Served(code, body.renamed(back), after and after.renamed(back))
+        return Served(code, body.rename(back), after and after.rename(back))
 
-    def _served(self, request: Item, before: Item | None) -> Served:
+    def _serve_uncached(self, request: Item, before: Item | None) -> Served:
         code, body, changed = self._handle(request, [before] if before else [])
         assert len(changed) < 2, f"a request has changed several objects: {request.value['url']}"
         return Served(code, body, next(iter(changed.values()), before))
@@ -117,7 +117,7 @@ class Api(Alone):
     def _evict(self, request: Item, pod: Item, budget: Item) -> tuple[Served, Item | None]:
         """Serve an eviction, and also return the pod's budget after it."""
         code, body, changed = self._handle(request, [budget, pod])
-        return Served(code, body, changed.get(storage_key(pod), pod)), changed.get(storage_key(budget), budget)
+        return Served(code, body, changed.get(make_storage_key(pod), pod)), changed.get(make_storage_key(budget), budget)
 
     def _handle(self, request: Item, objects: Sequence[Item]) -> tuple[int, Item, dict[str, Item | None]]:
         """Store the objects, the last of which is the target, serve the request, and empty the store again.
@@ -126,20 +126,20 @@ class Api(Alone):
         """
         for item in objects:
             value = item.value | {"metadata": item.value["metadata"] | {"resourceVersion": ""}}
-            self.access_store(PutRequest(storage_key(item).encode(), json.dumps(value).encode()))
+            self.access_store(PutRequest(make_storage_key(item).encode(), json.dumps(value).encode()))
         self._events.clear()
         version = f'"resourceVersion": "{self.store.store.revision}"'
-        response = self.handle(request_of(Item(request.text.replace(LATEST, version))))
-        token = objects[-1].uid if objects else NEW
+        response = self.handle(rebuild_request(Item(request.text.replace(LATEST, version))))
+        token = objects[-1].uid if objects else NEW_POD_TOKEN
         changed = {
-            event.kv.key.decode(): None if event.type is EventType.DELETE else self._stored(json.loads(event.kv.value), token)
+            event.kv.key.decode(): None if event.type is EventType.DELETE else self._normalize(json.loads(event.kv.value), token)
             for event in self._events
         }
-        for key in {*changed, *map(storage_key, objects)}:
+        for key in {*changed, *map(make_storage_key, objects)}:
             self.access_store(DeleteRangeRequest(key.encode()))
         is_status = response.body["kind"] == "Status"
-        return response.code, Item.of(response.body) if is_status else self._stored(response.body, token), changed
+        return response.code, Item.intern(response.body) if is_status else self._normalize(response.body, token), changed
 
-    def _stored(self, value: Object, token: str) -> Item:
-        item = stored(value, token)
-        return item if self._has_scalings else reductions.without_availability(item)
+    def _normalize(self, value: Object, token: str) -> Item:
+        item = normalize_stored(value, token)
+        return item if self._has_scalings else reductions.drop_availability(item)

@@ -41,20 +41,20 @@ def is_never_delayed(request: Item) -> bool:
     return request.key == "pods/"
 
 
-def with_retired(items: list[Item]) -> list[Item]:
+def retire_finished_pods(items: list[Item]) -> list[Item]:
     """Reduce each finished pod of a Job, once its containers have stopped, to what the Job needs in order to count it.
 
     Such a pod does not occupy its node, and its finalizer keeps it whether or not it is deleted.
     """
-    ended = {item.uid for item in items if _retired(item)}
+    ended = {item.uid for item in items if _retire(item)}
     if not ended:
         return items
     ended -= {item.uid for item in items if item.collection == CONTAINERS and not item.value["status"]}
     kept = [item for item in items if item.collection != CONTAINERS or item.uid not in ended]
-    return [retired if (retired := _retired(item)) and item.uid in ended else item for item in kept]
+    return [retired if (retired := _retire(item)) and item.uid in ended else item for item in kept]
 
 
-def without_strays(items: list[Item]) -> list[Item]:
+def drop_stray_containers(items: list[Item]) -> list[Item]:
     """Omit exited containers whose pod is bound to another node. Only a restore leaves these, and they hinder nothing."""
     exited = [item for item in items if item.collection == CONTAINERS and item.value["status"]]
     if not exited:
@@ -64,11 +64,11 @@ def without_strays(items: list[Item]) -> list[Item]:
 
 
 @cache
-def _retired(item: Item) -> Item | None:
+def _retire(item: Item) -> Item | None:
     """Return a finished, uncounted pod of a Job without its node and its deletion. Return None for any other item."""
     pod = item.value
     if item.collection != "pods" or not has_ended(pod) or not is_tracked(pod):
         return None
     metadata = {name: value for name, value in pod["metadata"].items() if not name.startswith("deletion")}
     status = {name: value for name, value in pod["status"].items() if name in ("phase", "qosClass")}
-    return Item.of(pod | {"metadata": metadata, "spec": pod["spec"] | {"nodeName": SOME_NODE}, "status": status})
+    return Item.intern(pod | {"metadata": metadata, "spec": pod["spec"] | {"nodeName": SOME_NODE}, "status": status})

@@ -23,14 +23,14 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Item,
     Items,
     Renaming,
-    shared,
+    intern_value,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, renamed
+from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, rename_items
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
 
 CURRENT, FORMER, NETWORK, REPLICA, BACKUP = "current", "former", "network", "replica", "backup"
 """The holders of a delay: the current leader or process, a paused former leader, the network, a stale API server, or a backup."""
-FIRST_GONE = 100
+FIRST_DELETED = 100
 """Deleted pods that only delays still mention are numbered from here."""
 
 
@@ -94,89 +94,93 @@ class State(Struct, frozen=True, gc=False):
 
 
 @lru_cache(1 << 16)
-def in_etcd(items: Items) -> Items:
+def select_stored(items: Items) -> Items:
     """Return the stored objects."""
     return tuple([item for item in items if item.collection not in NOT_STORED])
 
 
 @cache
-def postponed(exchange: Exchange) -> Item:
+def postpone(exchange: Exchange) -> Item:
     """Return the request of an exchange for later delivery, tagged with the UID of the object that it was meant for."""
-    return Item.of(({"about": exchange.before.uid} if exchange.before else {}) | exchange.request.value)
+    return Item.intern(({"about": exchange.before.uid} if exchange.before else {}) | exchange.request.value)
 
 
 @cache
-def missed(cached: Items, current: Items) -> int:
+def count_missed(cached: Items, current: Items) -> int:
     """Return the lag of a stale cache or a backup: the largest number of objects of one kind in which it differs."""
     keys = {item.key for item in {*current}.symmetric_difference(cached)}
     return max(Counter([key.partition("/")[0] for key in keys]).values(), default=0)
 
 
 @cache
-def outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
+def mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
     """Mark the delays' copies of the changed objects as outdated. Also return whether a delay may now be void or too old."""
     keys = {item.key for delay in delays for item in delay.items}
     collections = {key.partition("/")[0] for key in changed}
     is_touched = not keys.isdisjoint(changed) or any(
         delay.holder == BACKUP or delay.collection in collections for delay in delays
     )
-    return shared(tuple([_outdated(delay, changed) for delay in delays])), is_touched
+    return intern_value(tuple([_mark_items_outdated(delay, changed) for delay in delays])), is_touched
 
 
 @cache
-def carried(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
+def carry_over(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
     """Return the delays with the names of the next state, and the renaming, extended by the pods that only delays mention."""
     old = sorted(delays, key=lambda delay: delay[:3])
-    deleted = [token for token in dict.fromkeys([token for delay in old for token in _tokens(delay)]) if token not in renaming]
-    renaming = _extended(renaming, tuple(deleted))
-    return shared(tuple([_renamed(delay, renaming) for delay in old])), renaming
+    deleted = [
+        token for token in dict.fromkeys([token for delay in old for token in _list_tokens(delay)]) if token not in renaming
+    ]
+    renaming = _extend_by_numbering(renaming, tuple(deleted))
+    return intern_value(tuple([_rename_delay(delay, renaming) for delay in old])), renaming
 
 
 @cache
-def least(delays: Delays, automorphisms: tuple[Renaming, ...]) -> tuple[Delays, Renaming | None]:
+def canonicalize_delays(delays: Delays, automorphisms: tuple[Renaming, ...]) -> tuple[Delays, Renaming | None]:
     """Return the smallest variant of the delays under the automorphisms of the objects, and the renaming that gives it."""
     variants: list[tuple[Delays, Renaming | None]] = [(delays, None)]
     for automorphism in automorphisms:
-        deleted = [token for delay in delays for token in _tokens(delay) if token not in automorphism]
-        renaming = _keeping(automorphism, tuple(deleted))
-        variants.append((shared(tuple([_renamed(delay, renaming) for delay in delays])), renaming))
-    return min(variants, key=lambda variant: [*map(_order, variant[0])])
+        deleted = [token for delay in delays for token in _list_tokens(delay) if token not in automorphism]
+        renaming = _extend_by_identity(automorphism, tuple(deleted))
+        variants.append((intern_value(tuple([_rename_delay(delay, renaming) for delay in delays])), renaming))
+    return min(variants, key=lambda variant: [*map(_make_sort_key, variant[0])])
 
 
-def renamed_state(state: State, renaming: Renaming) -> State:
+def rename_state(state: State, renaming: Renaming) -> State:
     """Rename the pods and nodes of a state. The renaming must cover all of them."""
-    delays = tuple([_renamed(delay, renaming) for delay in state.delays])
-    return replace(state, items=renamed(state.items, renaming), delays=delays)
+    delays = tuple([_rename_delay(delay, renaming) for delay in state.delays])
+    return replace(state, items=rename_items(state.items, renaming), delays=delays)
 
 
-def _outdated(delay: Delay, changed: frozenset[str]) -> Delay:
+def _mark_items_outdated(delay: Delay, changed: frozenset[str]) -> Delay:
     return Delay(*delay[:3], tuple([item.outdated if item.key in changed else item for item in delay.items]))
 
 
 @cache
-def _extended(renaming: Renaming, deleted: tuple[str, ...]) -> Renaming:
-    return Renaming.of((*renaming.items(), *[(token, f"pod-{number}") for number, token in enumerate(deleted, FIRST_GONE)]))
+def _extend_by_numbering(renaming: Renaming, deleted: tuple[str, ...]) -> Renaming:
+    return Renaming.intern(
+        (*renaming.items(), *[(token, f"pod-{number}") for number, token in enumerate(deleted, FIRST_DELETED)])
+    )
 
 
 @cache
-def _keeping(renaming: Renaming, deleted: tuple[str, ...]) -> Renaming:
-    return Renaming.of((*renaming.items(), *zip(deleted, deleted, strict=True)))
+def _extend_by_identity(renaming: Renaming, deleted: tuple[str, ...]) -> Renaming:
+    return Renaming.intern((*renaming.items(), *zip(deleted, deleted, strict=True)))
 
 
 @cache
-def _tokens(delay: Delay) -> tuple[str, ...]:
+def _list_tokens(delay: Delay) -> tuple[str, ...]:
     mentions = [token for item in sorted(delay.items, key=BY_SHAPE) for token in item.tokens]
     return tuple(dict.fromkeys([*TOKEN.findall(delay.task.name), *mentions]))
 
 
 @cache
-def _renamed(delay: Delay, renaming: Renaming) -> Delay:
+def _rename_delay(delay: Delay, renaming: Renaming) -> Delay:
     kind, name, node = delay.task
     task = Task(kind, renaming.get(name, name), renaming.get(node, node))
-    items = tuple(map(renaming.item, delay.items)) if delay.is_in_flight else renamed(delay.items, renaming)
+    items = tuple(map(renaming.item, delay.items)) if delay.is_in_flight else rename_items(delay.items, renaming)
     return Delay(delay.holder, task, delay.collection, items)
 
 
 @cache
-def _order(delay: Delay) -> tuple[Task, list[tuple[int, tuple[str, ...]]]]:
+def _make_sort_key(delay: Delay) -> tuple[Task, list[tuple[int, tuple[str, ...]]]]:
     return delay.task, [(item.shape, item.tokens) for item in delay.items]

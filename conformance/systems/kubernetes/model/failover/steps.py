@@ -6,7 +6,7 @@ budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allo
 - A sync pauses before one of its writes (BEGIN). The remaining requests arrive one by one after other steps (ARRIVE).
 - A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP).
 
-`Steps.moves` enumerates these for a state. It gets the syncs from `syncs`, and applies them with `effects`.
+`Steps.generate_moves` enumerates these for a state. It gets the syncs from `syncs`, and applies them with `effects`.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
-from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, collector_of
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, effect_of
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     CLOCKS,
     OUTAGES,
     Item,
     Items,
     Renaming,
+    intern_value,
     make_clock,
-    shared,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
+from kubeproof.conformance.systems.kubernetes.model.failover.server import intern_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     CURRENT,
@@ -45,10 +45,24 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     Past,
     State,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, USER, Sync, Syncs, Task, concerned
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
+    MANAGER,
+    SCHEDULER,
+    USER,
+    Sync,
+    Syncs,
+    Task,
+    select_relevant,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS, UPDATES
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, CronJob, DeletedReplicaSet, Workload, of
-from kubeproof.conformance.systems.kubernetes.model.objects import READY, new
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
+    NAME,
+    CronJob,
+    DeletedReplicaSet,
+    Workload,
+    select_collection,
+)
+from kubeproof.conformance.systems.kubernetes.model.objects import READY, create_object
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.client.requests import NODES
@@ -68,7 +82,7 @@ TICK = "scheduled time"
 SCHEDULED_TIMES = 2
 """How many scheduled times of a CronJob are explored."""
 A_USER = Task(USER)
-COLLECTOR_OF_OWNER = Task(collector_of("replicasets"), NAME)
+COLLECTOR_OF_OWNER = Task(name_collector("replicasets"), NAME)
 
 
 class Move(Struct, frozen=True, gc=False):
@@ -118,14 +132,14 @@ class Steps:
         self.settings = settings
         self.syncs = Syncs(bugs, has_scalings=SCALINGS in settings.allowed)
         outcomes = partial(Outcomes, has_symmetry=settings.has_symmetry)
-        self._after_faults = outcomes(self.syncs.removals if settings.has_shortcuts else None, keeps_counted=False)
+        self._after_faults = outcomes(self.syncs.find_removals if settings.has_shortcuts else None, keeps_counted=False)
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
-        self._fresh = cache(self._fresh_outcomes)
-        self._user_operations = cache(self._paid)
+        self._fresh = cache(self._compute_fresh_outcomes)
+        self._user_operations = cache(self._charge_operations)
         self._awaited = cache(self.syncs.find_awaited)
 
-    def first_objects(self) -> Items:
+    def create_initial_objects(self) -> Items:
         """Return the nodes and the workload, whose pods may run already."""
         workload = self.settings.workload
         items = Items()
@@ -133,42 +147,45 @@ class Steps:
         requests = workload.create(self.settings.replicas)
         for name in [f"node-{number}" for number in range(self.settings.nodes)]:
             # Admission taints a new node as not ready, until a controller has seen that it is.
-            requests += [new(NODES, name, "", status=status), send("PATCH", NODES.path("", name), {"spec": {"taints": None}})]
+            requests += [
+                create_object(NODES, name, "", status=status),
+                send("PATCH", NODES.path("", name), {"spec": {"taints": None}}),
+            ]
         for request in requests:
-            effect = self.syncs.sent(items, item_of(request.request()))
+            effect = self.syncs.send(items, intern_request(request.to_request()))
             assert effect.changed, effect.exchanges
-            items = self._before_faults.of(items, effect).items
+            items = self._before_faults.apply(items, effect).items
         if isinstance(workload, CronJob):
-            items = self._before_faults.of(items, effect_of((), ((None, make_clock(1)),))).items
-        while workload.is_running and (syncs := self.syncs.fresh(items)):
-            items = self._before_faults.of(items, syncs[0].effect).items
+            items = self._before_faults.apply(items, compute_effect((), ((None, make_clock(1)),))).items
+        while workload.is_running and (syncs := self.syncs.list_fresh(items)):
+            items = self._before_faults.apply(items, syncs[0].effect).items
         return items
 
-    def moves(self, state: State) -> Iterator[Move]:
+    def generate_moves(self, state: State) -> Iterator[Move]:
         """Yield all moves of a state, except for faults of the control plane."""
-        has_shortcuts = self.settings.has_shortcuts and self._outcomes(state) is self._after_faults
-        for sync, outcome in self._unblocked(state):
+        has_shortcuts = self.settings.has_shortcuts and self._choose_outcomes(state) is self._after_faults
+        for sync, outcome in self._list_unblocked(state):
             if not state.left.delays:  # This is true in most states, so it has a fast path.
-                after, renamings, beyond = self._after(state, sync.effect, outcome)
+                after, renamings, beyond = self._compute_successor(state, sync.effect, outcome)
                 yield Move(SYNC, after, sync.task, sync.effect, renamings, CURRENT, None, None, None, beyond, outcome.removals)
                 continue
-            yield from self.with_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
-            for effect, rest in prefixes(sync.effect):
+            yield from self.branch_on_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
+            for effect, rest in split_at_writes(sync.effect):
                 if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
-                    yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+                    yield self.complete_move(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
         for delay in state.delays:
-            yield from self._of_delay(state, delay)
+            yield from self._generate_delay_moves(state, delay)
         affordable, over_budget = self._user_operations(state.items, state.left)
         for name, costs, effect, left in affordable:
-            yield from self.with_misses(state, Move(name, replace(state, left=left), A_USER, effect, costs=costs))
+            yield from self.branch_on_misses(state, Move(name, replace(state, left=left), A_USER, effect, costs=costs))
         yield from over_budget
 
-    def possible(self, state: State) -> Sequence[Sync]:
+    def list_enabled_syncs(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the current leaders and the kubelets can start with an up-to-date cache."""
-        return [sync for sync, _ in self._unblocked(state)]
+        return [sync for sync, _ in self._list_unblocked(state)]
 
-    def _unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
-        enabled: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._outcomes(state))
+    def _list_unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
+        enabled: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._choose_outcomes(state))
         for delay in state.delays:
             if delay.holder == CURRENT:
                 enabled = [pair for pair in enabled if not _blocks(delay, pair[0].task)]
@@ -176,13 +193,13 @@ class Steps:
             enabled = [pair for pair in enabled if pair[0].task != state.past.idle]
         return enabled
 
-    def _outcomes(self, state: State) -> Outcomes:
+    def _choose_outcomes(self, state: State) -> Outcomes:
         return self._before_faults if state.left.faults else self._after_faults
 
-    def _fresh_outcomes(self, items: Items, outcomes: Outcomes) -> tuple[tuple[Sync, Outcome], ...]:
-        return tuple([(sync, outcomes.of(items, sync.effect)) for sync in self.syncs.fresh(items)])
+    def _compute_fresh_outcomes(self, items: Items, outcomes: Outcomes) -> tuple[tuple[Sync, Outcome], ...]:
+        return tuple([(sync, outcomes.apply(items, sync.effect)) for sync in self.syncs.list_fresh(items)])
 
-    def taken(self, move: Move, kept: Delay | None = None) -> Move:
+    def complete_move(self, move: Move, kept: Delay | None = None) -> Move:
         """Apply the effect of a move to its provisional `after`, and charge the budget for a delay that it starts.
 
         `kept` has the remaining requests of the same sync. They follow the move's own writes, so these do not outdate them. The
@@ -198,14 +215,14 @@ class Steps:
                 kept = begun
             else:
                 delays = (*delays, begun)
-            state = State(state.items, delays, _less(state.left, DELAYS), state.past)
-        outcome = self._outcomes(state).of(state.items, effect)
-        after, renamings, beyond = self._after(state, effect, outcome, kept, begun is not None)
+            state = State(state.items, delays, _decrement(state.left, DELAYS), state.past)
+        outcome = self._choose_outcomes(state).apply(state.items, effect)
+        after, renamings, beyond = self._compute_successor(state, effect, outcome, kept, begun is not None)
         return Move(
             move.name, after, move.task, effect, renamings, move.holder, begun, move.ended, move.costs, beyond, outcome.removals
         )
 
-    def _after(
+    def _compute_successor(
         self, state: State, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
     ) -> tuple[State, tuple[Renaming | None, ...], str | None]:
         """Return the state after an effect, the renamings to it, and the bound that it exceeds."""
@@ -216,23 +233,23 @@ class Steps:
         automorphism = None
         beyond = None
         if delays or kept:
-            delays, is_touched = states.outdated(delays, effect.changed)
-            delays, renaming = states.carried((*delays, kept) if kept else delays, renaming)
+            delays, is_touched = states.mark_outdated(delays, effect.changed)
+            delays, renaming = states.carry_over((*delays, kept) if kept else delays, renaming)
             if is_touched or kept or has_begun or outcome.removals:
-                delays, beyond = self._live(delays, outcome.items)
+                delays, beyond = self._prune_delays(delays, outcome.items)
             if delays and outcome.same:
-                delays, automorphism = states.least(delays, outcome.same)
+                delays, automorphism = states.canonicalize_delays(delays, outcome.same)
         if effect.successes:
             past = past._replace(successes=past.successes + effect.successes)
         if past.former and not left.delays:
-            past = _anonymous(past)
+            past = _anonymize_leaders(past)
         return State(outcome.items, delays, left, past, effect.breaches), (renaming, automorphism), beyond
 
-    def with_misses(
+    def branch_on_misses(
         self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
     ) -> Iterator[Move]:
         """Yield a move, and a variant of it for each cache or backup that can miss its changes."""
-        yield self.taken(move, kept)
+        yield self.complete_move(move, kept)
         if not move.after.left.delays:
             return
         holders = [CURRENT]
@@ -243,17 +260,17 @@ class Steps:
         if move.effect is not None and _finishes_job(move.effect):
             awaited |= {"jobs"}
         has_garbage = isinstance(self.settings.workload, DeletedReplicaSet)
-        for task, collection, items in _missable(state.items, move.effect, has_garbage=has_garbage):
+        for task, collection, items in _find_affected_caches(state.items, move.effect, has_garbage=has_garbage):
             for holder in holders:
                 # A controller with expectations cannot miss its own write, and each holder has at most one delay per task.
                 is_awaited = holder == move.holder and task == move.task and collection in awaited
                 is_busy = any(delay.holder == holder and delay.task == task for delay in state.delays)
                 if holder != BACKUP and not is_awaited and not is_busy:
-                    yield self.taken(replace(move, begun=Delay(holder, task, collection, items)), kept)
+                    yield self.complete_move(replace(move, begun=Delay(holder, task, collection, items)), kept)
         if BACKUP in holders and move.effect and move.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
-            yield self.taken(replace(move, begun=Delay(BACKUP, A_USER, "", states.in_etcd(state.items))), kept)
+            yield self.complete_move(replace(move, begun=Delay(BACKUP, A_USER, "", states.select_stored(state.items))), kept)
 
-    def _live(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
+    def _prune_delays(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
         """Return the delays that can still change these objects, and the bound that they exceed, if any."""
         live = []
         beyond = None
@@ -263,25 +280,29 @@ class Steps:
                 requests = tuple(takewhile(partial(self._may_succeed, items), delay.items))
                 if requests:
                     live.append(delay._replace(items=requests))
-            elif not self._is_spent(delay, items):
-                current = states.in_etcd(items) if delay.holder == BACKUP else concerned(items, delay.task, delay.collection)
-                if states.missed(delay.items, current) > self.settings.lag:
+            elif not self._is_harmless(delay, items):
+                current = (
+                    states.select_stored(items)
+                    if delay.holder == BACKUP
+                    else select_relevant(items, delay.task, delay.collection)
+                )
+                if states.count_missed(delay.items, current) > self.settings.lag:
                     beyond = LAG
                 live.append(delay)
-        return shared(tuple(live)), beyond
+        return intern_value(tuple(live)), beyond
 
     def _may_succeed(self, items: Items, request: Item) -> bool:
-        return not reductions.is_futile(request, self.syncs.served(items, request).served.code)
+        return not reductions.is_futile(request, self.syncs.serve(items, request).served.code)
 
-    def _is_spent(self, delay: Delay, items: Items) -> bool:
+    def _is_harmless(self, delay: Delay, items: Items) -> bool:
         """Whether a stale cache causes no write now, and never will, because the controller's other inputs cannot change."""
         if SCALINGS in self.settings.allowed or not delay.collection:
             return False
-        owners = concerned(items, delay.task, delay.task.kind)
-        decides_alone = any(reductions.decides_alone(delay.collection, owner) for owner in owners)
-        return decides_alone and not self.syncs.stale(items, delay.task, delay.collection, delay.items)
+        owners = select_relevant(items, delay.task, delay.task.kind)
+        decides_alone = any(reductions.depends_only_on_cache(delay.collection, owner) for owner in owners)
+        return decides_alone and not self.syncs.list_stale(items, delay.task, delay.collection, delay.items)
 
-    def _of_delay(self, state: State, delay: Delay) -> Iterator[Move]:
+    def _generate_delay_moves(self, state: State, delay: Delay) -> Iterator[Move]:
         """Yield the moves that use a delay, or end it."""
         without_delay = State(state.items, tuple([other for other in state.delays if other is not delay]), state.left, state.past)
 
@@ -289,63 +310,65 @@ class Steps:
             return Move(name, after, delay.task, effect, (), delay.holder, None, delay)
 
         if delay.is_in_flight:
-            effect = self.syncs.sent(state.items, delay.items[0])
+            effect = self.syncs.send(state.items, delay.items[0])
             continues = delay.items[1:] and effect.exchanges[0].served.code < 400
             rest = delay._replace(items=delay.items[1:]) if continues else None
-            yield from self.with_misses(state, move(ARRIVE, without_delay, effect), self._awaited(delay.task.kind), rest)
+            yield from self.branch_on_misses(state, move(ARRIVE, without_delay, effect), self._awaited(delay.task.kind), rest)
         elif delay.holder in (CURRENT, FORMER):
-            for sync in self.syncs.stale(state.items, delay.task, delay.collection, delay.items):
+            for sync in self.syncs.list_stale(state.items, delay.task, delay.collection, delay.items):
                 # A delay is good for one sync, unless the controller fails to wait for its own writes.
                 has_written = any(key.startswith(f"{delay.collection}/") for key in sync.effect.changed)
                 after = state if has_written and delay.collection not in sync.awaited else without_delay
-                yield from self.with_misses(state, move(STALE, after, sync.effect), sync.awaited)
+                yield from self.branch_on_misses(state, move(STALE, after, sync.effect), sync.awaited)
         if delay.holder == FORMER or not delay.is_in_flight:
             name = EXIT if delay.is_in_flight else CATCH_UP
-            yield self.taken(move(name, without_delay, effect_of()))
+            yield self.complete_move(move(name, without_delay, compute_effect()))
 
-    def _paid(self, items: Items, left: Left) -> tuple[tuple[tuple[str, str | None, Effect, Left], ...], tuple[Move, ...]]:
+    def _charge_operations(
+        self, items: Items, left: Left
+    ) -> tuple[tuple[tuple[str, str | None, Effect, Left], ...], tuple[Move, ...]]:
         """Return the affordable operations, each with the budgets after it, and dropped moves for the others."""
         affordable = []
         over_budget = []
-        for name, costs, effect in self._operations(items):
+        for name, costs, effect in self._list_operations(items):
             if costs is None or costs == UPDATES:
                 affordable.append((name, costs, effect, left))
             elif getattr(left, costs):
-                affordable.append((name, costs, effect, _less(left, costs)))
+                affordable.append((name, costs, effect, _decrement(left, costs)))
             else:
-                over_budget.append(dropped(name, costs))
+                over_budget.append(make_dropped_move(name, costs))
         if not left.delays:
-            over_budget.append(dropped(BEGIN, DELAYS))
-        return tuple(affordable), shared(tuple(over_budget))
+            over_budget.append(make_dropped_move(BEGIN, DELAYS))
+        return tuple(affordable), intern_value(tuple(over_budget))
 
-    def _operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
+    def _list_operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
         """Return what users, the clock and the network of the nodes can do: the name, the budget, and the effect."""
         operations: list[tuple[str, str | None, Effect]] = []
         for name, costs, request in self.settings.workload.operate(items, self.settings.replicas):
             if costs == UPDATES or costs in self.settings.allowed:
-                effect = self.syncs.sent(items, request)
+                effect = self.syncs.send(items, request)
                 if effect.changed:  # A budget may refuse an eviction.
                     operations.append((name, costs, effect))
-        clock = next(iter(of(items, CLOCKS)), None)
+        clock = next(iter(select_collection(items, CLOCKS)), None)
         if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
-            operations.append((TICK, UPDATES, effect_of((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
+            operations.append((TICK, UPDATES, compute_effect((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
         if OUTAGES not in self.settings.allowed:
             return operations
-        for node in of(items, "nodes"):
-            outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
+        for node in select_collection(items, "nodes"):
+            outage = Item.intern({"kind": "Outage", "metadata": {"name": node.name}})
             if outage in items:
-                operations.append((RECONNECT, None, effect_of((), ((outage, None),))))
+                operations.append((RECONNECT, None, compute_effect((), ((outage, None),))))
             else:
-                operations.append((DISCONNECT, OUTAGES, effect_of((), ((None, outage),))))
+                operations.append((DISCONNECT, OUTAGES, compute_effect((), ((None, outage),))))
         return operations
 
 
 @cache
-def prefixes(effect: Effect) -> list[tuple[Effect, Items]]:
+def split_at_writes(effect: Effect) -> list[tuple[Effect, Items]]:
     """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
     writes = [number for number, exchange in enumerate(effect.exchanges) if exchange.has_changed]
-    requests = [states.postponed(exchange) for exchange in effect.exchanges]
-    return [(effect_of(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
+    requests = [states.postpone(exchange) for exchange in effect.exchanges]
+    return [(compute_effect(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
 
 
 @cache
@@ -365,29 +388,29 @@ def _blocks(delay: Delay, task: Task) -> bool:
 
 
 @cache
-def dropped(name: str, bound: str) -> Move:
+def make_dropped_move(name: str, bound: str) -> Move:
     """Return a move that is beyond a bound, and so leads to no state."""
     return Move(name, State((), (), Left(0, 0, 0, 0, 0)), beyond=bound)
 
 
-def spent(state: State, budget: str) -> State | None:
+def spend_budget(state: State, budget: str) -> State | None:
     """Return the state with a budget decremented, or None if that budget is used up."""
-    return State(state.items, state.delays, _less(state.left, budget), state.past) if getattr(state.left, budget) else None
+    return State(state.items, state.delays, _decrement(state.left, budget), state.past) if getattr(state.left, budget) else None
 
 
 @cache
-def _less(left: Left, budget: str) -> Left:
+def _decrement(left: Left, budget: str) -> Left:
     return left._replace(**{budget: getattr(left, budget) - 1})
 
 
 @cache
-def _anonymous(past: Past) -> Past:
+def _anonymize_leaders(past: Past) -> Past:
     """Forget the kinds of the former leaders, which matter only for the delays that they can start."""
     return past._replace(former=("leader",))
 
 
 @lru_cache(1 << 16)
-def _missable(items: Items, effect: Effect, *, has_garbage: bool) -> list[tuple[Task, str, Items]]:
+def _find_affected_caches(items: Items, effect: Effect, *, has_garbage: bool) -> list[tuple[Task, str, Items]]:
     """Return each cache that can miss an effect: its task, its collection, and its objects before the effect."""
     changes = [(exchange.before, exchange.served.after) for exchange in effect.exchanges if exchange.has_changed]
     changed = tuple([version for change in (*changes, *effect.outside) for version in change if version])
@@ -396,7 +419,7 @@ def _missable(items: Items, effect: Effect, *, has_garbage: bool) -> list[tuple[
     if has_garbage and tasks:
         caches.append((COLLECTOR_OF_OWNER, "pods"))
     return [
-        (task, collection, concerned(items, task, collection))
+        (task, collection, select_relevant(items, task, collection))
         for task, collection in caches
-        if concerned(changed, task, collection)
+        if select_relevant(changed, task, collection)
     ]

@@ -1,8 +1,8 @@
 """Symmetry reduction for the failover model: canonical names for pods and nodes.
 
 A state with `pod-0` on `node-1` behaves like the one with that pod on `node-0`, so only one of them needs to be explored.
-`canonical` sorts the nodes, and then the pods, by the shapes of the objects that mention them, and numbers them in that order.
-Where there are ties, `automorphisms` lists the renamings that change nothing, with which `state` canonicalizes the delays.
+`canonicalize` sorts the nodes, and then the pods, by the shapes of the objects that mention them, and numbers them in that order.
+Where there are ties, `find_automorphisms` lists the renamings that change nothing, with which `state` canonicalizes the delays.
 
 The result need not be perfect. Any renaming gives an equivalent state, and if two equivalent states get different names, the
 search only takes longer.
@@ -24,35 +24,37 @@ BY_KEY = attrgetter("key")
 BY_SHAPE = attrgetter("shape")
 
 
-def canonical(items: Sequence[Item]) -> tuple[Items, Renaming]:
+def canonicalize(items: Sequence[Item]) -> tuple[Items, Renaming]:
     """Return the renamed objects in the order of their keys, and the renaming."""
-    renaming = next(_renamings(items, lambda tokens, key: [sorted(tokens, key=key)]))
-    return renamed(items, renaming), renaming
+    renaming = next(_generate_renamings(items, lambda tokens, key: [sorted(tokens, key=key)]))
+    return rename_items(items, renaming), renaming
 
 
-def compacted(items: Sequence[Item]) -> tuple[Items, Renaming]:
-    """Close the gaps in the numbers of pods. This replaces `canonical` if symmetry reduction is off."""
+def compact(items: Sequence[Item]) -> tuple[Items, Renaming]:
+    """Close the gaps in the numbers of pods. This replaces `canonicalize` if symmetry reduction is off."""
     tokens = sorted({token for item in items for token in item.tokens}, key=lambda token: (len(token), token))
     pods = [token for token in tokens if token.startswith("pod")]
-    renaming = Renaming.of(tuple(({token: token for token in tokens} | _numbered("pod", pods)).items()))
-    return renamed(items, renaming), renaming
+    renaming = Renaming.intern(tuple(({token: token for token in tokens} | _number("pod", pods)).items()))
+    return rename_items(items, renaming), renaming
 
 
 @cache
-def automorphisms(items: Items) -> tuple[Renaming, ...]:
+def find_automorphisms(items: Items) -> tuple[Renaming, ...]:
     """Return the renamings that leave canonical objects as they are, except for the identity."""
     candidates = [
-        renaming for renaming in islice(_renamings(items, _orders), AUTOMORPHISMS_MAX) if [*renaming] != [*renaming.values()]
+        renaming
+        for renaming in islice(_generate_renamings(items, _generate_orders), AUTOMORPHISMS_MAX)
+        if [*renaming] != [*renaming.values()]
     ]
-    return tuple([renaming for renaming in candidates if renamed(items, renaming) == items])
+    return tuple([renaming for renaming in candidates if rename_items(items, renaming) == items])
 
 
-def renamed(items: Iterable[Item], renaming: Renaming) -> Items:
+def rename_items(items: Iterable[Item], renaming: Renaming) -> Items:
     """Return the renamed objects in the order of their keys."""
     return tuple(sorted(map(renaming.item, items), key=BY_KEY))
 
 
-def _renamings(
+def _generate_renamings(
     items: Sequence[Item], orders: Callable[[list[str], Callable[[str], Any]], Iterable[list[str]]]
 ) -> Iterator[Renaming]:
     """Yield renamings that sort nodes by what mentions them, and then pods by that and by their nodes."""
@@ -69,19 +71,19 @@ def _renamings(
     for nodes in orders(tokens[:first_pod], shapes.__getitem__):
         ranks = {pod: (shapes[pod], nodes.index(node_by_pod[pod]) if pod in node_by_pod else -1) for pod in tokens[first_pod:]}
         for pods in orders(tokens[first_pod:], ranks.__getitem__):
-            yield _in_order(tuple(nodes), tuple(pods))
+            yield _number_in_order(tuple(nodes), tuple(pods))
 
 
-def _orders(tokens: list[str], key: Callable[[str], Any]) -> Iterator[list[str]]:
+def _generate_orders(tokens: list[str], key: Callable[[str], Any]) -> Iterator[list[str]]:
     """Yield the sorted orders of tokens that differ in how they break ties."""
     ties = [islice(permutations(tied), AUTOMORPHISMS_MAX) for _, tied in groupby(sorted(tokens, key=key), key)]
     return ([*chain(*choice)] for choice in product(*ties))
 
 
 @cache
-def _in_order(nodes: tuple[str, ...], pods: tuple[str, ...]) -> Renaming:
-    return Renaming.of(tuple((_numbered("node", nodes) | _numbered("pod", pods)).items()))
+def _number_in_order(nodes: tuple[str, ...], pods: tuple[str, ...]) -> Renaming:
+    return Renaming.intern(tuple((_number("node", nodes) | _number("pod", pods)).items()))
 
 
-def _numbered(kind: str, tokens: Iterable[str]) -> dict[str, str]:
+def _number(kind: str, tokens: Iterable[str]) -> dict[str, str]:
     return {token: f"{kind}-{number}" for number, token in enumerate(tokens)}

@@ -2,8 +2,8 @@
 
 A *task* is one key of one component, such as the ReplicaSet controller's key `web`. `Syncs` lists the tasks of a state, runs
 each through the code of `impl/` (`components`), and returns the `Effect`s of those that change something. A sync can run with
-an up-to-date cache (`fresh`), with a stale one (`stale`), or with a lost response (`failed`). `steps` and `faults` turn the
-results into transitions.
+an up-to-date cache (`list_fresh`), with a stale one (`list_stale`), or with a lost response (`failed`). `steps` and `faults`
+turn the results into transitions.
 
 Running `impl/` is slow, so syncs are memoized in layers: by the objects that concern the component (`scopes`), by what it
 actually reads (`dialogue`), and up to the names of pods and nodes (`aliases`).
@@ -19,10 +19,28 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import components, reductions, scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover.aliases import Aliases
-from kubeproof.conformance.systems.kubernetes.model.failover.components import OPTIONS, PLACED, UNREACHABLE, End, Reply, Select
-from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS, OWNERS, collector_of
-from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask, Dialogue
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange, applied, effect_of
+from kubeproof.conformance.systems.kubernetes.model.failover.components import (
+    OPTIONS,
+    PLACED,
+    UNREACHABLE,
+    Reply,
+    Select,
+    SyncResult,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import (
+    CLAIM_PROTECTION,
+    COLLECTORS,
+    OWNERS,
+    name_collector,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask, MemoizedByReads
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
+    Change,
+    Effect,
+    Exchange,
+    apply_difference,
+    compute_effect,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     BUDGETS,
     CLAIMS,
@@ -34,7 +52,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Items,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, Api, Served
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
@@ -60,7 +78,7 @@ EVICTION = "taint eviction"
 HEARTBEAT = "heartbeat"
 RELEASE = "release"
 """The Job controller's key for a pod that no Job counts any more."""
-NO_RESPONSE = Served(504, Item.of({"kind": "Status", "message": "its outcome is unknown"}), None)
+NO_RESPONSE = Served(504, Item.intern({"kind": "Status", "message": "its outcome is unknown"}), None)
 REMOVAL_SYNCS = 2
 """A kubelet may report the status of a terminating pod before it stops its containers and deletes it."""
 FIRST_NEW = 500
@@ -102,34 +120,36 @@ class Syncs:
     """Runs the components on the objects of states."""
 
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
-        self._api = Api(bugs.of(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
+        self._api = Api(bugs.apply_to(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
         self.release = bugs.release
         self._bugs = bugs
-        self._dialogue = cache(lambda task: Dialogue(partial(self._with_aliases, task)))
-        self._anonymous = cache(lambda task: Dialogue(self._function(task)))
-        self._exchange = cache(self._exchanged)
-        self._of_tasks = cache(self._all)
-        self._of_nodes = cache(self._on_nodes)
-        self._with_cache = lru_cache(1 << 18)(self._stale)
-        self._removal = cache(self._emptied)
-        self.failed = cache(self._failed)
+        self._dialogue = cache(lambda task: MemoizedByReads(partial(self._run_with_aliases, task)))
+        self._anonymous = cache(lambda task: MemoizedByReads(self._make_sync_function(task)))
+        self._exchange = cache(self._serve_request)
+        self._of_tasks = cache(self._sync_all)
+        self._of_nodes = cache(self._sync_cluster)
+        self._with_cache = lru_cache(1 << 18)(self._sync_stale)
+        self._removal = cache(self._remove_from_node)
+        self.failed = cache(self._sync_with_lost_response)
         self._is_done = cache(self._has_no_work)
 
-    def fresh(self, items: Items) -> tuple[Sync, ...]:
+    def list_fresh(self, items: Items) -> tuple[Sync, ...]:
         """Return all syncs with a cache that is up to date."""
-        return self._of_tasks(_workload_tasks, scopes.of_workloads(items)) + self._of_nodes(scopes.of_cluster(items))
+        return self._of_tasks(_generate_workload_tasks, scopes.select_for_workloads(items)) + self._of_nodes(
+            scopes.select_for_cluster(items)
+        )
 
-    def stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
+    def list_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         """Return the syncs of a task that has older states of its objects in one collection."""
-        return self._with_cache(scopes.of_workloads(items), task, collection, cached)
+        return self._with_cache(scopes.select_for_workloads(items), task, collection, cached)
 
     def is_done(self, items: Items, task: Task) -> bool:
         """Whether a fresh sync of a workload's controller changes nothing, and does not requeue its key."""
-        return self._is_done(scopes.of_workloads(items), task)
+        return self._is_done(scopes.select_for_workloads(items), task)
 
     def make_controller(self, kind: str) -> Controller:
         """Return the controller of kube-controller-manager that has tasks of this kind, with the flaws of the release."""
-        bugs = self._bugs.of(AS_RELEASED)
+        bugs = self._bugs.apply_to(AS_RELEASED)
         if kind in OWNERS:
             return OWNERS[kind].controller(bugs, self._bugs.fixes)
         if kind in COLLECTORS:
@@ -145,86 +165,89 @@ class Syncs:
         expects = self.make_controller(kind).find_awaited(self.release) if kind in OWNERS else None
         return ALL_CACHED if expects is None else frozenset([resource.plural for resource in expects])
 
-    def sent(self, items: Items, request: Item) -> Effect:
+    def send(self, items: Items, request: Item) -> Effect:
         """Return the effect of a single request."""
         if request.value["url"].endswith(EVICTION_PATH):
             return self._evict(items, request)
-        return effect_of((self.served(items, request),))
+        return compute_effect((self.serve(items, request),))
 
-    def served(self, items: Items, request: Item) -> Exchange:
+    def serve(self, items: Items, request: Item) -> Exchange:
         """Serve a single request, and return the exchange."""
-        return self._exchange(request, _by_key(items).get(request.key), 0)[0]
+        return self._exchange(request, _index_by_key(items).get(request.key), 0)[0]
 
-    def removals(self, items: Items) -> tuple[Effect, ...]:
+    def find_removals(self, items: Items) -> tuple[Effect, ...]:
         """Return the syncs by which kubelets remove the pods that are leaving."""
         pods = filter(shortcuts.is_leaving, items)
-        return tuple([effect for pod in pods for effect in self._removal(scopes.of_node(items, pod.node), pod)])
+        return tuple([effect for pod in pods for effect in self._removal(scopes.select_for_node(items, pod.node), pod)])
 
     def _evict(self, items: Items, request: Item) -> Effect:
-        pod = _by_key(items)[request.key]
-        (budget,) = of(items, BUDGETS)
+        pod = _index_by_key(items)[request.key]
+        (budget,) = select_collection(items, BUDGETS)
         served, charged = self._api.evict(request, pod, budget)
-        return effect_of((Exchange(request, pod, served),), () if charged is budget else ((budget, charged),))
+        return compute_effect((Exchange(request, pod, served),), () if charged is budget else ((budget, charged),))
 
     def _has_no_work(self, items: Items, task: Task) -> bool:
-        sync, end = self._run_to_end(items, task, _Reader(_by_collection(items)))
+        sync, end = self._run_to_end(items, task, _Reader(_group_by_collection(items)))
         return sync is None and not end.is_requeued
 
-    def _emptied(self, items: Items, pod: Item) -> tuple[Effect, ...]:
+    def _remove_from_node(self, items: Items, pod: Item) -> tuple[Effect, ...]:
         """Return the kubelet's syncs that remove a terminating pod. Return none unless they leave its node empty."""
         task = Task(KUBELET, pod.uid, pod.node)
         effects = list[Effect]()
         for _ in range(REMOVAL_SYNCS):
-            for sync in self._of_tasks(_node_tasks, items):
+            for sync in self._of_tasks(_generate_node_tasks, items):
                 if sync.task == task and not sync.effect.successes:
                     effects.append(sync.effect)
-                    items = applied(items, sync.effect.named)
+                    items = apply_difference(items, sync.effect.named)
         return tuple(effects) if all(item.collection == "nodes" for item in items) else ()
 
-    def _on_nodes(self, items: Items) -> tuple[Sync, ...]:
+    def _sync_cluster(self, items: Items) -> tuple[Sync, ...]:
         """Return the syncs of the scheduler and the node lifecycle controller, followed by those for each node."""
-        per_node = [self._of_tasks(_node_tasks, scopes.of_node(items, node.name)) for node in of(items, "nodes")]
-        return sum(per_node, self._of_tasks(_cluster_tasks, scopes.of_control_plane(items)))
+        per_node = [
+            self._of_tasks(_generate_node_tasks, scopes.select_for_node(items, node.name))
+            for node in select_collection(items, "nodes")
+        ]
+        return sum(per_node, self._of_tasks(_generate_cluster_tasks, scopes.select_for_control_plane(items)))
 
-    def _all(self, tasks: Callable[[Items], Iterable[Task]], items: Items) -> tuple[Sync, ...]:
-        reader = _Reader(_by_collection(items))
-        return tuple([sync for task in tasks(items) for sync in self._with_ties(items, task, reader)])
+    def _sync_all(self, tasks: Callable[[Items], Iterable[Task]], items: Items) -> tuple[Sync, ...]:
+        reader = _Reader(_group_by_collection(items))
+        return tuple([sync for task in tasks(items) for sync in self._sync_with_ties(items, task, reader)])
 
-    def _stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
-        reader = _Reader(_by_collection(items) | {collection: _others(items, task, collection) + cached})
-        return self._with_ties(items, task, reader)
+    def _sync_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
+        reader = _Reader(_group_by_collection(items) | {collection: _select_others(items, task, collection) + cached})
+        return self._sync_with_ties(items, task, reader)
 
-    def _failed(self, items: Items, sync: Sync, lost: Lost) -> Sync:
+    def _sync_with_lost_response(self, items: Items, sync: Sync, lost: Lost) -> Sync:
         """Run a fresh sync again, and withhold the response to one of its requests."""
-        reader = _Reader(_by_collection(items)).with_first(_deleted(sync.effect))
-        return self._run(items, sync.task, reader, lost) or sync._replace(effect=effect_of())
+        reader = _Reader(_group_by_collection(items)).move_to_front(_list_deleted_pods(sync.effect))
+        return self._run(items, sync.task, reader, lost) or sync._replace(effect=compute_effect())
 
-    def _with_ties(self, items: Items, task: Task, reader: _Reader) -> tuple[Sync, ...]:
+    def _sync_with_ties(self, items: Items, task: Task, reader: _Reader) -> tuple[Sync, ...]:
         """Run a sync. If it deletes pods, also run it for every other choice among pods that it cannot tell apart."""
         sync = self._run(items, task, reader)
         if sync is None:
             return ()
-        if task.kind not in OWNERS or not (deleted := _deleted(sync.effect)):
+        if task.kind not in OWNERS or not (deleted := _list_deleted_pods(sync.effect)):
             return (sync,)
         pods = reader.collections.get("pods", ())
         shapes = {pod.shape for pod in pods if pod.uid in deleted}
         choices = [*combinations([pod.uid for pod in pods if pod.shape in shapes], len(deleted))]
-        others = [self._run(items, task, reader.with_first(first)) for first in choices]
+        others = [self._run(items, task, reader.move_to_front(first)) for first in choices]
         return tuple(dict.fromkeys([sync, *filter(None, others)]))
 
     def _run(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> Sync | None:
         """Return a sync, or None if it changes nothing."""
         return self._run_to_end(items, task, reader, lost)[0]
 
-    def _run_to_end(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> tuple[Sync | None, End]:
+    def _run_to_end(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> tuple[Sync | None, SyncResult]:
         exchanges: list[Exchange] = []
-        stored = _by_key(items)
+        stored = _index_by_key(items)
         written = dict[str, Item | None]()
 
         def ask(query: Any) -> Hashable:
             # An Item is a request to the API server. Any other query reads the cache.
             if type(query) is not Item:
-                return reader.answer(query)
+                return reader.respond(query)
             key = query.key
             before = written[key] if key in written else stored.get(key)
             if before is not None and query.value["method"] == "DELETE":
@@ -239,31 +262,31 @@ class Syncs:
                 written[after.key if after else key] = after
             return reply
 
-        end: End = self._dialogue(task)(ask)
+        end: SyncResult = self._dialogue(task)(ask)
         outside: tuple[Change, ...] = ()
         if task.kind == KUBELET:
             before = stored.get(f"{CONTAINERS}/{task.node}/{task.name}")
             outside = () if before is end.containers else ((before, end.containers),)
         if lost is None and not outside and not written:
             return None, end
-        return Sync(task, effect_of(tuple(exchanges), outside), end.awaited), end
+        return Sync(task, compute_effect(tuple(exchanges), outside), end.awaited), end
 
-    def _exchanged(self, request: Item, before: Item | None, number: int) -> tuple[Exchange, Reply]:
+    def _serve_request(self, request: Item, before: Item | None, number: int) -> tuple[Exchange, Reply]:
         """Serve the request with the index `number` within its sync."""
         served = self._api.serve(request, before, f"pod-{FIRST_NEW + number}")
         has_changed = served.after is not before and served.code < 400
         return Exchange(request, before, served), Reply(served._replace(after=None), has_changed)
 
-    def _with_aliases(self, task: Task, ask: Ask) -> End:
+    def _run_with_aliases(self, task: Task, ask: Ask) -> SyncResult:
         aliases = Aliases()
         name, node = [aliases[part] if TOKEN.fullmatch(part) else part for part in (task.name, task.node)]
         return aliases.run(self._anonymous(Task(task.kind, name, node)), ask)
 
-    def _function(self, task: Task) -> Callable[[Ask], End]:
+    def _make_sync_function(self, task: Task) -> Callable[[Ask], SyncResult]:
         if task.kind == SCHEDULER:
             return partial(components.schedule, self.release, task.name, task.node)
         if task.kind == KUBELET:
-            return partial(components.sync_pod, self._bugs.of(NodeBugs()), task.node, task.name)
+            return partial(components.sync_pod, self._bugs.apply_to(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
             return partial(components.report_node, task.node)
         controller = self.make_controller(task.kind)
@@ -271,11 +294,16 @@ class Syncs:
             return partial(components.monitor_nodes, self.release, controller)
         has_timeouts = task.kind not in OWNERS or OWNERS[task.kind].has_timeouts
         return partial(
-            components.reconcile, self.release, controller, self._bugs.of(ClientBugs()), _key_of(task), has_timeouts=has_timeouts
+            components.reconcile,
+            self.release,
+            controller,
+            self._bugs.apply_to(ClientBugs()),
+            _make_queue_key(task),
+            has_timeouts=has_timeouts,
         )
 
 
-def _key_of(task: Task) -> Hashable:
+def _make_queue_key(task: Task) -> Hashable:
     """Return the key that a task has in the queue of its controller."""
     key = Key(DEFAULT, task.name)
     if task.kind in COLLECTORS:
@@ -289,7 +317,7 @@ class _Reader:
     def __init__(self, collections: dict[str, Items]) -> None:
         self.collections = collections
 
-    def with_first(self, uids: Sequence[str]) -> _Reader:
+    def move_to_front(self, uids: Sequence[str]) -> _Reader:
         """Return a reader whose lists begin with the pods that have these uids."""
         pods = sorted(self.collections.get("pods", ()), key=lambda pod: pod.uid not in uids)
         return _Reader(self.collections | {"pods": tuple(pods)})
@@ -298,30 +326,32 @@ class _Reader:
         """Tag a request with the UID of the cached object that it is meant for, if a namesake has replaced that in the store."""
         for cached in self.collections.get(stored.collection, ()):
             if cached.key == stored.key and cached.uid != stored.uid:
-                return Item.of(request.value | {"about": cached.uid})
+                return Item.intern(request.value | {"about": cached.uid})
         return request
 
-    def answer(self, query: Select | str) -> Hashable:
+    def respond(self, query: Select | str) -> Hashable:
         if isinstance(query, Select):
-            return _selected(self.collections.get(query.collection, ()), query)
+            return _select(self.collections.get(query.collection, ()), query)
         if query == UNREACHABLE:
             return tuple([outage.name for outage in self.collections.get(OUTAGES, ())])
         assert query == PLACED
-        return tuple(sorted(filter(None, map(components.placed, self.collections.get("pods", ()))), key=lambda pod: pod.node))
+        return tuple(
+            sorted(filter(None, map(components.reduce_to_placement, self.collections.get("pods", ()))), key=lambda pod: pod.node)
+        )
 
 
 @lru_cache(1 << 18)
-def _selected(items: Items, query: Select) -> Items:
-    return tuple([item for item in items if query.value in _indexed(item, query.index)])
+def _select(items: Items, query: Select) -> Items:
+    return tuple([item for item in items if query.value in _compute_index_values(item, query.index)])
 
 
 @lru_cache(1 << 14)
-def _by_key(items: Items) -> dict[str, Item]:
+def _index_by_key(items: Items) -> dict[str, Item]:
     return {item.key: item for item in items}
 
 
 @lru_cache(1 << 14)
-def _by_collection(items: Items) -> dict[str, Items]:
+def _group_by_collection(items: Items) -> dict[str, Items]:
     groups: dict[str, Items] = {}
     for item in items:
         groups[item.collection] = (*groups.get(item.collection, ()), item)
@@ -329,15 +359,15 @@ def _by_collection(items: Items) -> dict[str, Items]:
 
 
 @cache
-def _indexed(item: Item, index: Index) -> frozenset[Hashable]:
+def _compute_index_values(item: Item, index: Index) -> frozenset[Hashable]:
     return frozenset(index(item.value))
 
 
-def _workload_tasks(items: Items) -> Iterator[Task]:
+def _generate_workload_tasks(items: Items) -> Iterator[Task]:
     yield from (Task(item.collection, item.name) for item in items if item.collection in OWNERS)
-    yield from (Task(RELEASE, item.name) for item in of(items, "pods") if is_tracked(item.value))
-    yield from (Task(collector_of(item.collection), item.name) for item in _find_garbage(items))
-    yield from (Task(CLAIM_PROTECTION, item.name) for item in of(items, CLAIMS) if is_deleted(item.value))
+    yield from (Task(RELEASE, item.name) for item in select_collection(items, "pods") if is_tracked(item.value))
+    yield from (Task(name_collector(item.collection), item.name) for item in _find_garbage(items))
+    yield from (Task(CLAIM_PROTECTION, item.name) for item in select_collection(items, CLAIMS) if is_deleted(item.value))
 
 
 def _find_garbage(items: Items) -> Iterator[Item]:
@@ -349,17 +379,22 @@ def _find_garbage(items: Items) -> Iterator[Item]:
             yield item
 
 
-def _cluster_tasks(items: Items) -> Iterator[Task]:
-    yield from (Task(SCHEDULER, pod.name, node.name) for pod in of(items, "pods") if not pod.node for node in of(items, "nodes"))
+def _generate_cluster_tasks(items: Items) -> Iterator[Task]:
+    yield from (
+        Task(SCHEDULER, pod.name, node.name)
+        for pod in select_collection(items, "pods")
+        if not pod.node
+        for node in select_collection(items, "nodes")
+    )
     yield Task(NODE_MONITOR)
 
 
-def _node_tasks(items: Items) -> Iterator[Task]:
+def _generate_node_tasks(items: Items) -> Iterator[Task]:
     """Yield the keys of kubelets and of evictions. While no node has failed, they concern only pods."""
-    nodes = of(items, "nodes")
-    pods = of(items, "pods")
-    unreachable = {outage.name for outage in of(items, OUTAGES)}
-    on_nodes = dict.fromkeys([(item.uid, item.node) for item in (*pods, *of(items, CONTAINERS)) if item.node])
+    nodes = select_collection(items, "nodes")
+    pods = select_collection(items, "pods")
+    unreachable = {outage.name for outage in select_collection(items, OUTAGES)}
+    on_nodes = dict.fromkeys([(item.uid, item.node) for item in (*pods, *select_collection(items, CONTAINERS)) if item.node])
     yield from (Task(KUBELET, uid, node) for uid, node in on_nodes if node not in unreachable)
     if not all(map(is_healthy, nodes)):
         yield from (Task(EVICTION, pod.name) for pod in pods if pod.node)
@@ -373,29 +408,29 @@ def is_healthy(node: Item) -> bool:
 
 
 @lru_cache(1 << 16)
-def concerned(items: Items, task: Task, collection: str) -> Items:
+def select_relevant(items: Items, task: Task, collection: str) -> Items:
     """Return the objects in a collection on which a workload's controller acts for a key."""
-    owned = _owned(items, task, collection)
+    owned = _select_owned(items, task, collection)
     return tuple(filter(reductions.matters_in_a_cache, owned)) if task.kind == "replicasets" else owned
 
 
-def _owned(items: Items, task: Task, collection: str) -> Items:
+def _select_owned(items: Items, task: Task, collection: str) -> Items:
     """Return the owner that a key names, or what it owns. The one budget covers all pods, and all claims have one StatefulSet."""
     if collection == task.kind:
         return tuple([item for item in items if item.collection == collection and item.name == task.name])
     if task.kind == BUDGETS or collection == CLAIMS:
-        return tuple(of(items, collection))
+        return tuple(select_collection(items, collection))
     return tuple([item for item in items if item.collection == collection and item.owner.partition(":")[2] == task.name])
 
 
 @lru_cache(1 << 16)
-def _others(items: Items, task: Task, collection: str) -> Items:
+def _select_others(items: Items, task: Task, collection: str) -> Items:
     """Return the objects in a collection that a key is not about."""
-    owned = _owned(items, task, collection)
-    return tuple([item for item in of(items, collection) if item not in owned])
+    owned = _select_owned(items, task, collection)
+    return tuple([item for item in select_collection(items, collection) if item not in owned])
 
 
 @cache
-def _deleted(effect: Effect) -> tuple[str, ...]:
+def _list_deleted_pods(effect: Effect) -> tuple[str, ...]:
     deletions = [exchange.before for exchange in effect.exchanges if exchange.request.value["method"] == "DELETE"]
     return tuple([item.uid for item in deletions if item and item.collection == "pods"])

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault
 from kubeproof.conformance.systems.kubernetes.model.failover.history import record
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, preventions
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, list_preventions
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, Move, Settings, Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
@@ -42,7 +42,7 @@ from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
-OF_CACHES = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
+CACHE_BUGS = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
 """Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
 WITH_SHORTCUTS = (of_faults.NODE, of_faults.RESTORE)
 WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
@@ -64,38 +64,41 @@ class Cluster:
 
     @cached_property
     def _first(self) -> State:
-        return State(self._steps.first_objects(), (), self._left)
+        return State(self._steps.create_initial_objects(), (), self._left)
 
     def initial(self) -> tuple[State]:
         """Return the first state, in which the leaders are elected."""
         return (self._first,)
 
-    def moves(self, state: State) -> list[Move]:
+    def list_moves(self, state: State) -> list[Move]:
         """Return all moves of a state. The last result is cached, since the explorer requests it once for each event."""
         last, moves = self._last
         if state is not last:
-            moves = [record(self.settings.workload, move) for move in (*self._steps.moves(state), *self._faults.moves(state))]
+            moves = [
+                record(self.settings.workload, move)
+                for move in (*self._steps.generate_moves(state), *self._faults.generate_moves(state))
+            ]
             if self._queue is not None:
                 moves = [*self._queue.track(state, moves)]
             self._last = state, moves
         return moves
 
-    def move(self, state: State, event: Event) -> Move:
+    def get_move(self, state: State, event: Event) -> Move:
         """Return the move of an event."""
-        return self.moves(state)[event.argument]  # type: ignore[call-overload,no-any-return]
+        return self.list_moves(state)[event.argument]  # type: ignore[call-overload,no-any-return]
 
     def events(self, _component: int, state: State) -> list[Event]:
         """Return an event for each move."""
-        return [Event(move.name, number, move.costs) for number, move in enumerate(self.moves(state))]
+        return [Event(move.name, number, move.costs) for number, move in enumerate(self.list_moves(state))]
 
     def classify(self, state: State, event: Event) -> tuple[str, str]:
         """Return the fairness class of an event. Its number and the names of objects change from state to state."""
-        move = self.move(state, event)
+        move = self.get_move(state, event)
         return move.name, move.task.kind
 
     def step(self, _component: int, state: State, event: Event) -> Step:
         """Take a move."""
-        move = self.move(state, event)
+        move = self.get_move(state, event)
         return Step(move.after, beyond=move.beyond)
 
     def receive(self, _component: int, _state: State, _message: Message) -> None:
@@ -139,12 +142,12 @@ def model(
     # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
     has_informers = release is MIXED and not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
     workload = workload or "replicaset"
-    if has_informers or every_order or OF_CACHES.intersection(bugs):
+    if has_informers or every_order or CACHE_BUGS.intersection(bugs):
         from kubeproof.conformance.systems.kubernetes.model.failover import informers
 
         if workload != "replicaset" or fault not in WITH_INFORMERS or outages:
             field = "options.every_order" if every_order else "bugs"
-            cause = "with every_order" if every_order else f"with the bug {min(OF_CACHES.intersection(bugs))}"
+            cause = "with every_order" if every_order else f"with the bug {min(CACHE_BUGS.intersection(bugs))}"
             raise InvalidInput(
                 field, None, f"expected workload=replicaset, outages=0 and a fault of {', '.join(WITH_INFORMERS)} {cause}"
             )
@@ -156,7 +159,7 @@ def model(
     keepers: tuple[str, ...] = ()
     if may_restore:
         keepers += (BACKUP,)
-    if _goes_back(injected.of(ClientBugs()), fault, masters):
+    if _accepts_stale_list(injected.apply_to(ClientBugs()), fault, masters):
         keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
     has_shortcuts = fault in WITH_SHORTCUTS and chosen.allows_shortcuts
@@ -170,15 +173,15 @@ def model(
         ("cluster",),
         messages_max=0,
         budgets=dict.fromkeys(budgets),
-        always=properties.guarantees(),
-        observable=properties.hazards(may_stop=may_stop),
-        recoverable=(properties.convergence(budgets),),
+        always=properties.define_guarantees(),
+        observable=properties.define_hazards(may_stop=may_stop),
+        recoverable=(properties.define_convergence(budgets),),
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_node_fault and not outages else {},
-        preventions=preventions(fault, faults, etcd),
-        not_guaranteed=properties.exceptions(),
+        preventions=list_preventions(fault, faults, etcd),
+        not_guaranteed=properties.list_exceptions(),
         describe=describe,
-        narrate=partial(narrate, cluster.moves, masters, etcd, fault),
+        narrate=partial(narrate, cluster.list_moves, masters, etcd, fault),
         is_whole=True,
         classify=cluster.classify,
         omits_interleavings=has_shortcuts,
@@ -206,7 +209,7 @@ def _choose_workload(name: str, when_scaled: str, scalings: int) -> Workload:
     return StatefulSetWithClaims(when_scaled)
 
 
-def _goes_back(bugs: ClientBugs, fault: str, masters: int) -> bool:
+def _accepts_stale_list(bugs: ClientBugs, fault: str, masters: int) -> bool:
     """Whether a client that lists again after the fault accepts the state of an API server that lags."""
     restarts = fault in (of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION, of_faults.MACHINE)
     reconnects = fault in (of_faults.API_SERVER, of_faults.MACHINE)

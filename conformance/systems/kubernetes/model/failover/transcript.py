@@ -16,10 +16,18 @@ from msgspec import Struct
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN, Item
-from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, Delay, State, in_etcd
+from kubeproof.conformance.systems.kubernetes.model.failover.state import (
+    BACKUP,
+    CURRENT,
+    FORMER,
+    NETWORK,
+    Delay,
+    State,
+    select_stored,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET, NO_RESPONSE, Task
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers
 from kubeproof.impl.client.requests import Object
 
 Cause = Literal["crash", "pause", "partition"]
@@ -106,7 +114,7 @@ class Transcript:
         for removal in move.removals:
             step.requests += self._describe_removal(removal)
         if self._is_first:
-            step.objects = self._rename_all(in_etcd(state.items))
+            step.objects = self._rename_all(select_stored(state.items))
             self._is_first = False
         if move.name in _CAUSES:
             step.takeover = Takeover(move.task.process, process, self._name_process(move.task, CURRENT), _CAUSES[move.name])
@@ -125,7 +133,7 @@ class Transcript:
             else:
                 cached = self._rename_all(delay.items)
                 step.stale.append(StaleCache(self._name_holder(delay), delay.task.kind, delay.collection, cached))
-        for pod in self._rename_all(running_containers(after.items)):
+        for pod in self._rename_all(list_running_containers(after.items)):
             step.containers.append(Containers(pod["metadata"]["name"], pod["metadata"]["uid"], pod["spec"]["nodeName"]))
         fields: dict[str, Any] = msgspec.to_builtins(step)
         return fields

@@ -10,7 +10,7 @@ from functools import cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
-from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, item_of
+from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, intern_request
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.client.requests import PODS, Object
@@ -60,4 +60,4 @@ def scale(path: str, field: str, size: int) -> Operation:
 
 
 def _make_request(method: str, path: str, body: Object | None = None) -> Item:
-    return item_of(send(method, path, body).request())
+    return intern_request(send(method, path, body).to_request())

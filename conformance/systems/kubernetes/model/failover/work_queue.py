@@ -15,7 +15,7 @@ from functools import cache
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, effect_of
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Syncs, Task
@@ -42,14 +42,14 @@ class WorkQueue:
             if move.effect is None:
                 yield move
             elif self._is_queued_by(move.effect) or _restarts_manager(move):
-                yield _with_idle(move, None) if state.past.idle else move
+                yield _set_idle(move, None) if state.past.idle else move
             else:
                 # The key may still be in the queue for an earlier event, so both are possible.
                 yield move
                 if not state.past.idle and self._misses_work(state, move.after):
-                    yield _with_idle(move, self._task)
+                    yield _set_idle(move, self._task)
         if state.past.idle:
-            yield _with_idle(Move(RESYNC, replace(state, marks=frozenset()), self._task, effect_of()), None)
+            yield _set_idle(Move(RESYNC, replace(state, marks=frozenset()), self._task, compute_effect()), None)
 
     def _misses_work(self, before: State, after: State) -> bool:
         """Whether a sync before a move would have been the last one, although there is work after it."""
@@ -74,5 +74,5 @@ def _restarts_manager(move: Move) -> bool:
     return move.name == faults.RESTORE or (move.name in _TAKEOVERS and move.task.process == MANAGER)
 
 
-def _with_idle(move: Move, task: Task | None) -> Move:
+def _set_idle(move: Move, task: Task | None) -> Move:
     return replace(move, after=replace(move.after, past=move.after.past._replace(idle=task)))

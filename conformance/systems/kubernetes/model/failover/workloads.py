@@ -12,10 +12,10 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.failover import users
-from kubeproof.conformance.systems.kubernetes.model.failover.components import container
+from kubeproof.conformance.systems.kubernetes.model.failover.components import make_container
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OLD, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.users import Operation
-from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, LABELS, new
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, LABELS, create_object
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import (
     CRON_JOBS,
@@ -57,36 +57,36 @@ class Workload:
         """The path of its object."""
         return self.resource.path(DEFAULT, NAME)
 
-    def spec(self, replicas: int) -> Object:
+    def make_spec(self, replicas: int) -> Object:
         """Return the spec of its object."""
-        return {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": template(OLD)}
+        return {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": make_pod_template(OLD)}
 
     def create(self, replicas: int) -> list[Sent]:
         """Return the requests that create its objects."""
-        return [new(self.resource, NAME, spec=self.spec(replicas))]
+        return [create_object(self.resource, NAME, spec=self.make_spec(replicas))]
 
-    def own(self, items: Items) -> Item:
+    def find_object(self, items: Items) -> Item:
         """Return its object, which must exist."""
         return next(item for item in items if item.collection == self.resource.plural)
 
     def operate(self, items: Items, replicas: int) -> Iterator[Operation]:
         """Yield what users can do, whatever their budgets are. Runs name a step by its position in this order."""
-        yield from map(self._remove, [pod.name for pod in of(items, "pods") if is_active(pod.value)])
-        for own in of(items, self.resource.plural):
+        yield from map(self._remove, [pod.name for pod in select_collection(items, "pods") if is_active(pod.value)])
+        for own in select_collection(items, self.resource.plural):
             yield from self._change(own.value)
             if self.size_field:
-                sizes = self._next_sizes(own.value["spec"][self.size_field], replicas)
+                sizes = self._list_next_sizes(own.value["spec"][self.size_field], replicas)
                 yield from [users.scale(self.path, self.size_field, size) for size in sizes]
 
     def has_converged(self, items: Items) -> bool:
         """Whether exactly the requested pods run, with the requested image."""
-        spec = self.own(items).value["spec"]
-        pods = [item.value for item in of(items, "pods")]
+        spec = self.find_object(items).value["spec"]
+        pods = [item.value for item in select_collection(items, "pods")]
         active = [pod for pod in pods if is_active(pod)]
         return (
             len(active) == spec["replicas"]
             and all(is_ready(pod) and fields.image(pod) == fields.image(spec["template"]) for pod in active)
-            and {item.uid for item in running_containers(items)} == {pod["metadata"]["uid"] for pod in active}
+            and {item.uid for item in list_running_containers(items)} == {pod["metadata"]["uid"] for pod in active}
             and not any(map(is_deleted, pods))
         )
 
@@ -96,7 +96,7 @@ class Workload:
     def _change(self, _own: Object) -> list[Operation]:
         return []
 
-    def _next_sizes(self, size: int, replicas: int) -> list[int]:
+    def _list_next_sizes(self, size: int, replicas: int) -> list[int]:
         return [new_size for new_size in (replicas - 1, replicas + 1) if new_size != size]
 
 
@@ -112,7 +112,7 @@ class _Rollout(Workload):
     is_running = True
 
     def _change(self, own: Object) -> list[Operation]:
-        return [] if fields.image(own["spec"]["template"]) == NEW else [users.update(self.path, template(NEW))]
+        return [] if fields.image(own["spec"]["template"]) == NEW else [users.update(self.path, make_pod_template(NEW))]
 
 
 class Deployment(_Rollout):
@@ -120,10 +120,10 @@ class Deployment(_Rollout):
 
     resource = DEPLOYMENTS
 
-    def spec(self, replicas: int) -> Object:
+    def make_spec(self, replicas: int) -> Object:
         # Without maxUnavailable, a rollout in a full cluster could never start.
         strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}
-        return super().spec(replicas) | {"strategy": strategy, "progressDeadlineSeconds": NO_DEADLINE}
+        return super().make_spec(replicas) | {"strategy": strategy, "progressDeadlineSeconds": NO_DEADLINE}
 
 
 class StatefulSet(_Rollout):
@@ -131,8 +131,8 @@ class StatefulSet(_Rollout):
 
     resource = STATEFUL_SETS
 
-    def spec(self, replicas: int) -> Object:
-        return super().spec(replicas) | {"serviceName": NAME}
+    def make_spec(self, replicas: int) -> Object:
+        return super().make_spec(replicas) | {"serviceName": NAME}
 
 
 class StatefulSetWithClaims(Workload):
@@ -145,15 +145,15 @@ class StatefulSetWithClaims(Workload):
     def __init__(self, when_scaled: str) -> None:
         self.when_scaled = when_scaled
 
-    def spec(self, replicas: int) -> Object:
+    def make_spec(self, replicas: int) -> Object:
         storage = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-        return super().spec(replicas) | {
+        return super().make_spec(replicas) | {
             "serviceName": NAME,
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": storage}],
             "persistentVolumeClaimRetentionPolicy": {"whenScaled": self.when_scaled},
         }
 
-    def _next_sizes(self, size: int, replicas: int) -> list[int]:
+    def _list_next_sizes(self, size: int, replicas: int) -> list[int]:
         return [size - 1, size + 1] if size == replicas else [replicas]
 
 
@@ -163,15 +163,15 @@ class Job(Workload):
     resource = JOBS
     size_field = "parallelism"
 
-    def spec(self, replicas: int) -> Object:
-        pod = template(OLD, restartPolicy="Never")
+    def make_spec(self, replicas: int) -> Object:
+        pod = make_pod_template(OLD, restartPolicy="Never")
         return {"completions": replicas, "parallelism": replicas, "backoffLimit": 1, "template": pod}
 
     def has_converged(self, items: Items) -> bool:
         """Whether there are Jobs, and all have finished and counted their pods."""
-        jobs = [job.value for job in of(items, "jobs")]
-        is_counted = not any(is_tracked(pod.value) for pod in of(items, "pods"))
-        return bool(jobs) and all(map(is_finished, jobs)) and is_counted and not running_containers(items)
+        jobs = [job.value for job in select_collection(items, "jobs")]
+        is_counted = not any(is_tracked(pod.value) for pod in select_collection(items, "pods"))
+        return bool(jobs) and all(map(is_finished, jobs)) and is_counted and not list_running_containers(items)
 
 
 class CronJob(Job):
@@ -180,8 +180,8 @@ class CronJob(Job):
     resource = CRON_JOBS
     size_field = ""
 
-    def spec(self, replicas: int) -> Object:
-        return {"schedule": "* * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": super().spec(replicas)}}
+    def make_spec(self, replicas: int) -> Object:
+        return {"schedule": "* * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": super().make_spec(replicas)}}
 
 
 class BudgetedReplicaSet(ReplicaSet):
@@ -194,7 +194,7 @@ class BudgetedReplicaSet(ReplicaSet):
 
     def create(self, replicas: int) -> list[Sent]:
         budget = {"minAvailable": replicas - 1, "selector": {"matchLabels": LABELS}}
-        return [*super().create(replicas), new(POD_DISRUPTION_BUDGETS, NAME, spec=budget)]
+        return [*super().create(replicas), create_object(POD_DISRUPTION_BUDGETS, NAME, spec=budget)]
 
     def _remove(self, pod: str) -> Operation:
         return users.evict_pod(pod)
@@ -210,11 +210,11 @@ class DeletedReplicaSet(ReplicaSet):
 
     def has_converged(self, items: Items) -> bool:
         """Whether a deletion, once requested, has left only orphans and their containers."""
-        if owners := of(items, self.resource.plural):
+        if owners := select_collection(items, self.resource.plural):
             return not is_deleted(owners[0].value) and super().has_converged(items)
-        pods = of(items, "pods")
+        pods = select_collection(items, "pods")
         has_garbage = any(pod.owner or is_deleted(pod.value) for pod in pods)
-        return not has_garbage and {item.uid for item in running_containers(items)} <= {pod.uid for pod in pods}
+        return not has_garbage and {item.uid for item in list_running_containers(items)} <= {pod.uid for pod in pods}
 
     def _change(self, own: Object) -> list[Operation]:
         return [] if is_deleted(own) else [users.delete_owner(self.path, self.policy)]
@@ -233,19 +233,19 @@ WORKLOADS: Mapping[str, Workload] = {
 }
 
 
-def template(image: str, **spec: Any) -> Object:
+def make_pod_template(image: str, **spec: Any) -> Object:
     """Return the template of a pod that needs a whole node."""
     return {
         "metadata": {"labels": LABELS},
-        "spec": {"containers": [container(image)], "automountServiceAccountToken": False} | spec,
+        "spec": {"containers": [make_container(image)], "automountServiceAccountToken": False} | spec,
     }
 
 
-def of(items: Iterable[Item], collection: str) -> list[Item]:
+def select_collection(items: Iterable[Item], collection: str) -> list[Item]:
     """Return the objects of a collection."""
     return [item for item in items if item.collection == collection]
 
 
-def running_containers(items: Items) -> list[Item]:
+def list_running_containers(items: Items) -> list[Item]:
     """Return the containers that have not exited."""
-    return [item for item in of(items, CONTAINERS) if not item.value["status"]]
+    return [item for item in select_collection(items, CONTAINERS) if not item.value["status"]]

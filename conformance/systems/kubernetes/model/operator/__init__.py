@@ -21,8 +21,15 @@ from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, desc
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT
 from kubeproof.conformance.systems.kubernetes.model.operator.replica import IDLE, RECONCILE, Operator, Reconcile, Request
-from kubeproof.conformance.systems.kubernetes.model.operator.requests import USER, Change, Changes, given, require_effects, shown
-from kubeproof.conformance.systems.kubernetes.model.operator.rules import Kinds, Rule, properties
+from kubeproof.conformance.systems.kubernetes.model.operator.requests import (
+    USER,
+    Change,
+    Changes,
+    format_request,
+    parse_changes,
+    require_effects,
+)
+from kubeproof.conformance.systems.kubernetes.model.operator.rules import Kinds, Rule, convert_rules
 from kubeproof.conformance.systems.kubernetes.model.operator.turns import Turns, is_leading
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.objects import sentences
@@ -58,12 +65,12 @@ def operator_model(
     # Each of the last `lagging` replicas gets its own stale API server. The others share server 0.
     servers = [max(0, number - (replicas - lagging)) for number in range(1, replicas + 1)]
     operators = {f"replica {number}": Operator(reconcile, server_index) for number, server_index in enumerate(servers, 1)}
-    server = Api([ACCOUNT, *given("setup", setup)], lagging=lagging)
-    changed = given("changes", changes)
+    server = Api([ACCOUNT, *parse_changes("setup", setup)], lagging=lagging)
+    changed = parse_changes("changes", changes)
     user: dict[str, Program] = {USER: Changes(changed)} if changed else {}
     system = Turns({API: server, **operators, **user}, has_late_writes=pauses > 0)
     operator = Operator(reconcile, 0)
-    invariants, goals = properties(Kinds(server, operator, changed), always, recoverable)
+    invariants, goals = convert_rules(Kinds(server, operator, changed), always, recoverable)
     return Model(
         system,
         system.names,
@@ -71,19 +78,19 @@ def operator_model(
         chain_max=CHAIN_MAX + replicas,
         budgets={LATE: pauses},
         set_by={LATE: "pauses"},
-        joint_events=tuple(system.joint_events()),
+        joint_events=tuple(system.generate_joint_events()),
         always=invariants,
         recoverable=goals,
         describe=partial(_describe, operator),
-        narrate=partial(narrate, system, busy=partial(_stopped, operator)),
+        narrate=partial(narrate, system, busy=partial(_describe_stop, operator)),
         validate=partial(require_effects, server, system.names),
     )
 
 
-def _stopped(operator: Operator, suspended: Suspended) -> str:
+def _describe_stop(operator: Operator, suspended: Suspended) -> str:
     """Describe a component that has stopped between two requests."""
     sent = operator.request_in(suspended) if suspended.event == RECONCILE else None
-    write = sent and sentences.of_request(sent.request())
+    write = sent and sentences.describe_write_request(sent.to_request())
     if write:
         what = f"{write.verb} {write.object}"
     elif sent:
@@ -99,4 +106,4 @@ def _describe(operator: Operator, value: Any) -> str:
     if value.event != RECONCILE:
         return "paused before a change"
     request = operator.request_in(value)
-    return f"{'about to' if is_leading(value) else 'paused before'} {shown(request)}"
+    return f"{'about to' if is_leading(value) else 'paused before'} {format_request(request)}"

@@ -16,7 +16,7 @@ from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX
-from kubeproof.conformance.systems.kubernetes.model.operator.requests import checked, shown
+from kubeproof.conformance.systems.kubernetes.model.operator.requests import format_request, parse_request
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Suspended, Work
 from kubeproof.impl.client.requests import Object
 
@@ -84,10 +84,12 @@ class Operator(Program):
             if first[-1] is None:  # The pass is complete. A second one reveals any state that it has left behind.
                 self._require_same(first, self._run(responses))
             if first == [None]:
-                raise mistake(self.reconcile, "expected a function that calls its argument to send requests, it has sent none")
+                raise make_function_error(
+                    self.reconcile, "expected a function that calls its argument to send requests, it has sent none"
+                )
             if first[-1] and len(responses) == REQUESTS_MAX:
-                problem = f"expected a pass of at most {REQUESTS_MAX} requests, got one more: {shown(first[-1])}"
-                raise mistake(self.reconcile, f"{problem}; return instead of waiting for a change")
+                problem = f"expected a pass of at most {REQUESTS_MAX} requests, got one more: {format_request(first[-1])}"
+                raise make_function_error(self.reconcile, f"{problem}; return instead of waiting for a change")
             self._next[responses] = first[-1]
         return self._next[responses]
 
@@ -99,7 +101,7 @@ class Operator(Program):
         def request(method: str, path: str, value: Object | None = None) -> tuple[int, Object]:
             if not problems and len(requests) <= len(responses):
                 try:
-                    requests.append(checked(method, path, value, self.server))
+                    requests.append(parse_request(method, path, value, self.server))
                 except ValueError as error:
                     problems.append(str(error))
             if problems or len(requests) > len(responses):
@@ -114,26 +116,28 @@ class Operator(Program):
             if not problems and len(requests) <= len(responses):
                 raise
         if problems:
-            raise mistake(self.reconcile, problems[0])
+            raise make_function_error(self.reconcile, problems[0])
         return requests if len(requests) > len(responses) else [*requests, None]
 
     def _require_same(self, first: list[Sent | None], again: list[Sent | None]) -> None:
         for one, other in zip(first, again, strict=False):
             if one != other:
-                same_path = one and other and shown(one) == shown(other)
-                got = f"{shown(one)}, then {'another object in it' if same_path else shown(other)}"
+                same_path = one and other and format_request(one) == format_request(other)
+                got = f"{format_request(one)}, then {'another object in it' if same_path else format_request(other)}"
                 advice = "keep no state between passes, and use no clock or random numbers"
-                raise mistake(self.reconcile, f"expected the same requests after the same responses, got {got}: {advice}")
+                raise make_function_error(
+                    self.reconcile, f"expected the same requests after the same responses, got {got}: {advice}"
+                )
 
 
-def mistake(function: object, problem: str) -> InvalidInput:
+def make_function_error(function: object, problem: str) -> InvalidInput:
     """Return the error for a mistake in a user's function, with the file and line of its definition."""
     code = getattr(function, "__code__", None)
     if code is None:
-        return InvalidInput(name_of(function), None, problem)
-    return InvalidInput(code.co_filename, code.co_firstlineno, f"{name_of(function)}: {problem}")
+        return InvalidInput(get_function_name(function), None, problem)
+    return InvalidInput(code.co_filename, code.co_firstlineno, f"{get_function_name(function)}: {problem}")
 
 
-def name_of(function: object) -> str:
+def get_function_name(function: object) -> str:
     """Return the name of a function, of a partial function, or of a callable object."""
     return str(getattr(getattr(function, "func", function), "__name__", type(function).__name__))

@@ -1,8 +1,8 @@
 """Validates the requests of an operator model, so that a typo cannot make its rules hold vacuously.
 
-An operator that writes to a misspelled path changes nothing, and so violates nothing. `checked` and `given` reject malformed
-requests up front. After the search, `require_effects` rejects a model in which a request failed in every state, or in which no
-object ever changed. All of these are reported as invalid input.
+An operator that writes to a misspelled path changes nothing, and so violates nothing. `parse_request` and `parse_changes`
+reject malformed requests up front. After the search, `require_effects` rejects a model in which a request failed in every
+state, or in which no object ever changed. All of these are reported as invalid input.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from urllib.parse import parse_qs
 from kubeproof.conformance.explore.system import Event, Message, Transition
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Api, Got, Sent, Stored, View
-from kubeproof.conformance.systems.kubernetes.model.objects import names
+from kubeproof.conformance.systems.kubernetes.model.objects import collect_names
 from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Work
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
 from kubeproof.impl.client.requests import Object
@@ -29,7 +29,7 @@ MALFORMED = (400, 405, 415, 422)
 NAMESPACE = re.compile(r"/namespaces/([^/?]+)/(?!status|finalize)")
 
 
-def checked(method: object, path: object, value: Any = None, server: int = 0) -> Sent:
+def parse_request(method: object, path: object, value: Any = None, server: int = 0) -> Sent:
     """Validate a request, and return it as a hashable value. Raises ValueError."""
     if not isinstance(method, str) or method not in METHODS:
         raise ValueError(f"expected one of the methods {', '.join(METHODS)}, got {method!r}")
@@ -45,20 +45,20 @@ def checked(method: object, path: object, value: Any = None, server: int = 0) ->
         raise ValueError(f"{method} {path}: expected a value of JSON: {error}") from None
 
 
-def given(field: str, changes: Sequence[Change]) -> tuple[Sent, ...]:
+def parse_changes(field: str, changes: Sequence[Change]) -> tuple[Sent, ...]:
     """Validate the requests in the argument `field` of the model. Raises InvalidInput."""
     requests = []
     for number, change in enumerate(changes):
         try:
             if not isinstance(change, tuple | list) or len(change) not in (2, 3):
                 raise ValueError(f"expected (method, path) or (method, path, value), got {change!r:.60}")
-            requests.append(checked(*change))
+            requests.append(parse_request(*change))
         except ValueError as error:
             raise InvalidInput(f"{field}[{number}]", None, str(error)) from None
     return tuple(requests)
 
 
-def shown(sent: Sent | None) -> str:
+def format_request(sent: Sent | None) -> str:
     """Format a request for an error message. None stands for the end of a pass."""
     return "no further request" if sent is None else f"{sent.method} {sent.url}"
 
@@ -71,7 +71,7 @@ class Changes(User):
         sent: Any = self.requests[len(state)]
         responses: Any = done and done.state
         if sent.method == "POST" and responses[-1].code in MALFORMED:
-            raise _rejected(sent, responses[-1], "expected that the API server accepts the change")
+            raise _make_rejection_error(sent, responses[-1], "expected that the API server accepts the change")
         return done
 
 
@@ -82,7 +82,7 @@ def require_effects(server: Api, components: Sequence[str], steps: Iterable[Tran
     states: set[Stored] = set()
     for _, _, cause, step in steps:
         if isinstance(cause, Message) and isinstance(cause.body, Asked):
-            sent, response, stored = _served(cause.body, step)
+            sent, response, stored = _unpack_exchange(cause.body, step)
             states.add(stored)
             if components[cause.body.caller] == USER:
                 user_responses.setdefault(sent, set()).add(response)
@@ -91,12 +91,12 @@ def require_effects(server: Api, components: Sequence[str], steps: Iterable[Tran
     # Responses sort by their status code, so the smallest is the most successful.
     for sent, responses in user_responses.items():
         if min(responses).code >= 300:
-            raise _rejected(sent, max(responses), "expected that the API server accepts the change in some state")
+            raise _make_rejection_error(sent, max(responses), "expected that the API server accepts the change in some state")
     has_written = any(min(outcomes).code < 300 for (method, _), outcomes in operator_responses.items() if method != "GET")
     for (method, url), requests_by_response in operator_responses.items():
         # An operator that gets its work done may well probe for an optional kind, or try to change an immutable field.
         if all(map(_is_futile, requests_by_response)) and (method == "POST" or not has_written):
-            raise _rejected(
+            raise _make_rejection_error(
                 requests_by_response[min(requests_by_response)],
                 min(requests_by_response),
                 "expected that the operator's request can succeed in some state",
@@ -107,7 +107,7 @@ def require_effects(server: Api, components: Sequence[str], steps: Iterable[Tran
         raise InvalidInput("reconcile", None, "expected that the operator or the user changes an object, or no rule could fail")
 
 
-def _served(asked: Any, step: Any) -> tuple[Sent, Got, Stored]:
+def _unpack_exchange(asked: Any, step: Any) -> tuple[Sent, Got, Stored]:
     return asked.request, step.sends[-1].body.answer, step.state
 
 
@@ -120,10 +120,10 @@ def _is_futile(response: Got) -> bool:
 
 
 def _exists(server: Api, namespace: str, states: Iterable[Stored]) -> bool:
-    return any(namespace in names(View(server, state).all("namespaces")) for state in states)
+    return any(namespace in collect_names(View(server, state).all("namespaces")) for state in states)
 
 
-def _rejected(sent: Sent, response: Got, expected: str) -> InvalidInput:
+def _make_rejection_error(sent: Sent, response: Got, expected: str) -> InvalidInput:
     body = response.body
     message = body.get("message") if isinstance(body, dict) else body
-    return InvalidInput(shown(sent), None, f"{expected}, got {response.code}: {' '.join(str(message).split())}")
+    return InvalidInput(format_request(sent), None, f"{expected}, got {response.code}: {' '.join(str(message).split())}")

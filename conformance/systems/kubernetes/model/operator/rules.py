@@ -13,10 +13,10 @@ from functools import cached_property, partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Property, Recoverable
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Answers, Api, Sent, Stored, View
-from kubeproof.conformance.systems.kubernetes.model.operator.replica import Operator, mistake, name_of
+from kubeproof.conformance.systems.kubernetes.model.operator.replica import Operator, get_function_name, make_function_error
 from kubeproof.conformance.systems.kubernetes.model.operator.turns import is_leading
 from kubeproof.conformance.systems.kubernetes.model.programs import LATE
 from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITION
@@ -29,7 +29,7 @@ Rule = Callable[[View], bool]
 """A function of the objects, whose name and docstring are those of the property: `view.all("pods")` lists the pods."""
 
 
-def _by_name(kinds: Iterable[Kind]) -> dict[str, str]:
+def _index_by_name(kinds: Iterable[Kind]) -> dict[str, str]:
     """Map each lower-case name that kubectl accepts for a stored kind to the kind's folder in etcd."""
     return {
         f"{name}{suffix}".rstrip("."): kind.folder
@@ -40,7 +40,7 @@ def _by_name(kinds: Iterable[Kind]) -> dict[str, str]:
     }
 
 
-BUILT_IN = _by_name(KINDS)
+BUILT_IN = _index_by_name(KINDS)
 
 
 class Kinds:
@@ -51,34 +51,36 @@ class Kinds:
         self._operator = operator
         self._changes = changes
 
-    def folder(self, rule: Rule, name: str) -> str:
+    def find_folder(self, rule: Rule, name: str) -> str:
         """Return the folder in etcd of the kind that a rule names. Raises InvalidInput."""
         key = str(name).lower().rstrip(".")
         if folder := BUILT_IN.get(key) or self._custom.get(key):
             return folder
-        hint = similar(key, [*BUILT_IN.values(), *self._custom.values()])
-        raise mistake(rule, f"expected a built-in kind, or one that a CustomResourceDefinition adds, got {name!r}{hint}")
+        hint = suggest_similar(key, [*BUILT_IN.values(), *self._custom.values()])
+        raise make_function_error(
+            rule, f"expected a built-in kind, or one that a CustomResourceDefinition adds, got {name!r}{hint}"
+        )
 
     @cached_property
     def _custom(self) -> dict[str, str]:
         """The folders of custom kinds. A rule may name one before its CRD exists, so a run without faults looks ahead."""
-        state = self._reconciled(self.server.initial())
+        state = self._run_pass(self.server.initial())
         for change in self._changes:
-            state = self._reconciled(self._served(state, change)[0])
+            state = self._run_pass(self._serve(state, change)[0])
         versions = range(FIRST_VERSION, FIRST_VERSION + len(state.log) + 1)
         definitions = [
             crd for version in versions for crd in View(self.server, state).at(version, CUSTOM_RESOURCE_DEFINITION.folder)
         ]
-        return _by_name([kind for crd in definitions if crd["status"]["conditions"] for kind in kinds_of(crd)])
+        return _index_by_name([kind for crd in definitions if crd["status"]["conditions"] for kind in kinds_of(crd)])
 
-    def _reconciled(self, state: Stored) -> Stored:
+    def _run_pass(self, state: Stored) -> Stored:
         responses: Answers = ()
         while sent := self._operator.request_after(responses):
-            state, response = self._served(state, sent)
+            state, response = self._serve(state, sent)
             responses = (*responses, response)
         return state
 
-    def _served(self, state: Stored, sent: Sent) -> tuple[Any, Any]:
+    def _serve(self, state: Stored, sent: Sent) -> tuple[Any, Any]:
         return self.server.serve(state, sent)[:2]
 
 
@@ -93,7 +95,7 @@ class _Objects(View):
         return super().at(version, self._folder(kind))
 
 
-def properties(
+def convert_rules(
     kinds: Kinds, always: Sequence[Rule], recoverable: Sequence[Rule]
 ) -> tuple[tuple[Property, ...], tuple[Recoverable, ...]]:
     """Return the invariants and the recovery goals for a user's rules. Raises InvalidInput."""
@@ -102,20 +104,20 @@ def properties(
             raise InvalidInput(field, None, f"expected a list of functions, got {rules!r:.60}")
     counts: Counter[str] = Counter()
 
-    def named(rule: Rule) -> tuple[str, str]:
-        name = name_of(rule)
+    def name_rule(rule: Rule) -> tuple[str, str]:
+        name = get_function_name(rule)
         counts[name] += 1
         sentence = (getattr(rule, "func", rule).__doc__ or f"The rule {name} is true.").strip().partition("\n")[0]
         return name if counts[name] == 1 else f"{name}_{counts[name]}", sentence
 
     def holds(rule: Rule, stored: Stored, *_: object) -> bool:
-        return rule(_Objects(kinds.server, stored, partial(kinds.folder, rule)))
+        return rule(_Objects(kinds.server, stored, partial(kinds.find_folder, rule)))
 
     def is_reached(rule: Rule, stored: Stored, *others: object) -> bool:
         """Whether a goal holds between passes. A state that the leader may undo in the same pass is no recovery."""
         return not any(map(is_leading, others)) and holds(rule, stored)
 
     return (
-        tuple([Property(*named(rule), partial(holds, rule), None) for rule in always]),
-        tuple([Recoverable(*named(rule), partial(is_reached, rule), without=(LATE,)) for rule in recoverable]),
+        tuple([Property(*name_rule(rule), partial(holds, rule), None) for rule in always]),
+        tuple([Recoverable(*name_rule(rule), partial(is_reached, rule), without=(LATE,)) for rule in recoverable]),
     )

@@ -41,9 +41,9 @@ def is_leading(state: object) -> bool:
 class Turns(Programs):
     """The explorer's system. A replica in the middle of a pass is `Suspended`, with `is_late` once it has been paused."""
 
-    def joint_events(self) -> Iterator[JointEvent]:
+    def generate_joint_events(self) -> Iterator[JointEvent]:
         """Yield for each replica the events of a single read, a single write, and a pause."""
-        for replica in self._replicas():
+        for replica in self._list_replicas():
             for event, costs in ((READ, None), (WRITE, None), (PAUSE, LATE)):
                 yield JointEvent(event.name, tuple([event if at == replica else None for at in range(len(self.names))]), costs)
 
@@ -54,13 +54,13 @@ class Turns(Programs):
     def step(self, component: int, state: Any, event: Event) -> Step | None:
         """Send the next request if it is of this kind, pause, or take a step of `Programs`."""
         if event == PAUSE:
-            return Step(state._replace(is_late=True), self._others(component, IDLE)) if is_leading(state) else None
+            return Step(state._replace(is_late=True), self._notify_others(component, IDLE)) if is_leading(state) else None
         if event not in (READ, WRITE):
             return super().step(component, state, event)
         if state == STANDBY:
             return None
         suspended = Suspended(IDLE, RECONCILE) if state == IDLE else state
-        sent = self._next(component, suspended)
+        sent = self._find_next_request(component, suspended)
         if sent is None or (sent.method == "GET") != (event == READ):
             return None
         request = Message(self.names.index(API), Asked(Component(component), sent), synchronous=True)
@@ -71,20 +71,22 @@ class Turns(Programs):
         if not isinstance(message.body, Answered) or state.event not in (READ, WRITE):
             return super().receive(component, state, message)
         suspended = state._replace(event=RECONCILE, answers=(*state.answers, message.body))
-        has_ended = self._next(component, suspended) is None
+        has_ended = self._find_next_request(component, suspended) is None
         notifications: tuple[Message, ...] = ()
         if is_leading(suspended):
-            notifications = self._others(component, IDLE if has_ended else STANDBY)
+            notifications = self._notify_others(component, IDLE if has_ended else STANDBY)
         return Step(suspended.before if has_ended else suspended, notifications)
 
-    def _next(self, component: int, suspended: Suspended) -> Sent | None:
+    def _find_next_request(self, component: int, suspended: Suspended) -> Sent | None:
         replica = self.programs[component]
         assert isinstance(replica, Operator)
         return replica.request_in(suspended)
 
-    def _replicas(self) -> list[int]:
+    def _list_replicas(self) -> list[int]:
         return [component for component, program in enumerate(self.programs) if isinstance(program, Operator)]
 
-    def _others(self, leader: int, state: str) -> tuple[Message, ...]:
+    def _notify_others(self, leader: int, state: str) -> tuple[Message, ...]:
         """Put the other replicas into this state. One that is paused gets there when its own pass ends."""
-        return tuple([Message(other, Notification(state), synchronous=True) for other in self._replicas() if other != leader])
+        return tuple(
+            [Message(other, Notification(state), synchronous=True) for other in self._list_replicas() if other != leader]
+        )

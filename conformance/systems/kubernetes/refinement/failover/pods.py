@@ -15,18 +15,27 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, State
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import StatefulSetWithClaims, of, running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
+    StatefulSetWithClaims,
+    list_running_containers,
+    select_collection,
+)
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, has_ended, is_deleted
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     Abstraction,
-    Explained,
+    MappedStep,
     Proposal,
     Tuples,
     freeze,
-    known,
+    intern_state,
 )
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, of_failover, other_writers, pods_of
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
+    FailoverStep,
+    build_failover_mapping,
+    index_stored_pods,
+    list_other_writers,
+)
 from kubeproof.models import kubelets, scheduling
 
 LEADER = "scheduler"
@@ -40,11 +49,11 @@ class Kubelets(Abstraction):
 
     specification = kubelets.kubelets
 
-    def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old = _pods(step.before)
-        new = _pods(step.after)
+    def take(self, _writes: Iterable[Write], step: FailoverStep) -> MappedStep:
+        old = _index_pods(step.before)
+        new = _index_pods(step.after)
         ran, runs = (
-            {(container.node, container.uid) for container in running_containers(state.items)}
+            {(container.node, container.uid) for container in list_running_containers(state.items)}
             for state in (step.before, step.after)
         )
         pods = old | new
@@ -68,7 +77,7 @@ class Kubelets(Abstraction):
             for uid in new:
                 if uid not in old:
                     yield "create", {"p": uid}
-            for uid, node in _bindings(old, new):
+            for uid, node in _find_new_bindings(old, new):
                 yield "bind", {"p": uid, "k": node}
             for node, uid in sorted(runs - ran):
                 yield "restart", {"k": node}
@@ -83,37 +92,37 @@ class Kubelets(Abstraction):
                 kubelets.identity: [(uid, pods[uid].name if uid in pods else uid) for uid in (*pods, *orphans)],
                 kubelets.created: [*created, *orphans],
                 kubelets.removed: [*removed, *orphans],
-                kubelets.bound: _bindings({}, created),
+                kubelets.bound: _find_new_bindings({}, created),
                 kubelets.deleting: [*deleting, *removed],
                 kubelets.runs: runs if is_after else ran,
             }
 
-        return Explained.of(describe(is_after=False), generate_calls(), describe(is_after=True))
+        return MappedStep.of(describe(is_after=False), generate_calls(), describe(is_after=True))
 
 
-def _show_pending_pods(_component: int, state: Local) -> Part:
+def _describe_for_liveness(_component: int, state: Local) -> Part:
     """Return the pods and nodes of a state, for the liveness check.
 
     The specification has no action that creates a pod, so steps alone do not tell which pods exist.
     """
     assert isinstance(state, State)
-    pods = _pods(state)
+    pods = _index_pods(state)
     nodes = _list_nodes(state)
     ended = {uid for uid, pod in pods.items() if has_ended(pod.value)}
     tuples = {**_describe_capacity(pods, nodes), **_describe_store(pods, ended, _list_usable_nodes(state))}
     of_nodes = scheduling.Node, scheduling.Unit, scheduling.Share, scheduling.Division
-    return Part(known(freeze(tuples)), ((scheduling.Pod, (*pods,)), *[(sort, nodes) for sort in of_nodes]))
+    return Part(intern_state(freeze(tuples)), ((scheduling.Pod, (*pods,)), *[(sort, nodes) for sort in of_nodes]))
 
 
 class Scheduling(Abstraction):
     """Maps each binding as that of a new scheduler which has just listed all pods."""
 
     specification = scheduling.scheduling
-    progress = Progress(_show_pending_pods)
+    progress = Progress(_describe_for_liveness)
 
-    def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old = _pods(step.before)
-        new = _pods(step.after)
+    def take(self, _writes: Iterable[Write], step: FailoverStep) -> MappedStep:
+        old = _index_pods(step.before)
+        new = _index_pods(step.after)
         pods = old | new
         leader = {"s": LEADER}
         ended_before = {uid for uid, pod in old.items() if has_ended(pod.value)}
@@ -123,7 +132,7 @@ class Scheduling(Abstraction):
         calls: list[Proposal] = [("delete", {"p": uid}) for uid in sorted(ended_after - ended_before)]
         calls += [("add_node", {"n": node}) for node in sorted(usable_after - usable_before)]
         calls += [("delete_node", {"n": node}) for node in sorted(usable_before - usable_after)]
-        for uid, node in _bindings(old, new):
+        for uid, node in _find_new_bindings(old, new):
             binding = {"p": uid, "n": node}
             calls += ("start", leader), ("observe_node", leader | {"n": node})
             calls += ("assume", leader | binding | {"d": node}), ("send_binding", leader | binding)
@@ -131,7 +140,7 @@ class Scheduling(Abstraction):
         fixed = {scheduling.active: (), scheduling.in_flight: (), **_describe_capacity(pods, _list_nodes(step.before))}
         before = _describe_store(old, ended_before, usable_before)
         after = _describe_store(pods, ended_after, usable_after)
-        return Explained.of({**fixed, **before}, calls, {**fixed, **after})
+        return MappedStep.of({**fixed, **before}, calls, {**fixed, **after})
 
 
 def _describe_capacity(pods: dict[str, Item], nodes: Sequence[str]) -> Tuples:
@@ -145,32 +154,34 @@ def _describe_capacity(pods: dict[str, Item], nodes: Sequence[str]) -> Tuples:
 
 
 def _describe_store(pods: dict[str, Item], ended: set[str], usable_nodes: set[str]) -> Tuples:
-    return {scheduling.bound: _bindings({}, pods), scheduling.deleted: ended, scheduling.available: usable_nodes}
+    return {scheduling.bound: _find_new_bindings({}, pods), scheduling.deleted: ended, scheduling.available: usable_nodes}
 
 
 def _list_nodes(state: State) -> tuple[str, ...]:
-    return tuple([node.name for node in of(state.items, "nodes")])
+    return tuple([node.name for node in select_collection(state.items, "nodes")])
 
 
 def _list_usable_nodes(state: State) -> set[str]:
-    return {node.name for node in of(state.items, "nodes") if not at(node.value, "spec", "taints")}
+    return {node.name for node in select_collection(state.items, "nodes") if not at(node.value, "spec", "taints")}
 
 
-def _lack_for_bindings(model: Model) -> list[str]:
+def _list_unmet_liveness_needs(model: Model) -> list[str]:
     assert isinstance(model.system, Cluster)
     has_claims = isinstance(model.system.settings.workload, StatefulSetWithClaims)
     return ["pods that wait for nothing but a node, and these wait for claims"] if has_claims else []
 
 
-def _pods(state: State) -> dict[str, Item]:
+def _index_pods(state: State) -> dict[str, Item]:
     """Return the pods by UID, without those that have left their node and only wait for their Job to count them."""
-    return {uid: pod for uid, pod in pods_of(state).items() if pod.node != SOME_NODE}
+    return {uid: pod for uid, pod in index_stored_pods(state).items() if pod.node != SOME_NODE}
 
 
-def _bindings(old: dict[str, Item], new: dict[str, Item]) -> list[tuple[str, str]]:
+def _find_new_bindings(old: dict[str, Item], new: dict[str, Item]) -> list[tuple[str, str]]:
     """Return the pods that have got a node, or another one, each with that node."""
     return [(uid, pod.node) for uid, pod in new.items() if pod.node and (uid not in old or old[uid].node != pod.node)]
 
 
-KUBELETS = of_failover(Kubelets, lambda cluster: ["the restore of a backup"] if BACKUP in cluster.settings.keepers else [])
-SCHEDULING = of_failover(Scheduling, other_writers)._replace(lacks_for_goals=_lack_for_bindings)
+KUBELETS = build_failover_mapping(
+    Kubelets, lambda cluster: ["the restore of a backup"] if BACKUP in cluster.settings.keepers else []
+)
+SCHEDULING = build_failover_mapping(Scheduling, list_other_writers)._replace(lacks_for_goals=_list_unmet_liveness_needs)

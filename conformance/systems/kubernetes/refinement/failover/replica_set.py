@@ -15,18 +15,23 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_active
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Explained, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, beyond, of_failover, pods_of
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, MappedStep, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
+    FailoverStep,
+    build_failover_mapping,
+    index_stored_pods,
+    list_uncovered_settings,
+)
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import CONTROLLER, NEW, explain_cached_spec
 from kubeproof.models import replica_set as spec
 
 KIND = "replicasets"
 
 
-class Seen(NamedTuple):
+class ReplicaSetSnapshot(NamedTuple):
     """The active pods and the replicas, in the store and in the controller's cache; its creations and deletions in flight."""
 
     active: list[str]
@@ -37,13 +42,13 @@ class Seen(NamedTuple):
     deletions: list[str]
 
 
-def _seen(state: State) -> Seen:
+def _take_snapshot(state: State) -> ReplicaSetSnapshot:
     delayed = {delay.collection: delay.items for delay in state.delays if delay.task.kind == KIND}
-    active = [uid for uid, pod in pods_of(state).items() if is_active(pod.value)]
-    (stored,) = of(state.items, KIND)
+    active = [uid for uid, pod in index_stored_pods(state).items() if is_active(pod.value)]
+    (stored,) = select_collection(state.items, KIND)
     (cached,) = delayed.get(KIND) or [stored]
     requests = [request for request in delayed.get("", ()) if request.key.startswith("pods/")]
-    return Seen(
+    return ReplicaSetSnapshot(
         active,
         [pod.uid for pod in delayed["pods"]] if "pods" in delayed else active,
         stored.value["spec"]["replicas"],
@@ -58,9 +63,9 @@ class ReplicaSet(Abstraction):
 
     specification = spec.replica_set
 
-    def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old = _seen(step.before)
-        new = _seen(step.after)
+    def take(self, _writes: Iterable[Write], step: FailoverStep) -> MappedStep:
+        old = _take_snapshot(step.before)
+        new = _take_snapshot(step.after)
         # A pod has no uid while its creation is in flight: it is given the one with which it arrives, or a number.
         arrived = [uid for uid in new.active if uid not in old.active]
         requested = [*arrived, *[f"request {number}" for number in range(old.creations + new.creations)]]
@@ -88,13 +93,15 @@ class ReplicaSet(Abstraction):
             *[("scale_down", {"x": replica}) for replica in range(new.replicas, old.replicas)],
             *explain_cached_spec(old.cached_replicas, new.cached_replicas, new.replicas),
         ]
-        return Explained.of(_tuples(old, existed, sent), proposals, _tuples(new, [*existed, *arrived], pending))
+        return MappedStep.of(
+            _describe_snapshot(old, existed, sent), proposals, _describe_snapshot(new, [*existed, *arrived], pending)
+        )
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {spec.Pod: [NEW]}
 
 
-def _tuples(snapshot: Seen, created: list[str], creating: list[str]) -> Tuples:
+def _describe_snapshot(snapshot: ReplicaSetSnapshot, created: list[str], creating: list[str]) -> Tuples:
     removed = [uid for uid in created if uid not in snapshot.active]
     return {
         spec.wanted: range(snapshot.replicas),
@@ -112,4 +119,4 @@ def _tuples(snapshot: Seen, created: list[str], creating: list[str]) -> Tuples:
     }
 
 
-REPLICA_SET = of_failover(ReplicaSet, lambda cluster: beyond(cluster, "replicaset"))
+REPLICA_SET = build_failover_mapping(ReplicaSet, lambda cluster: list_uncovered_settings(cluster, "replicaset"))

@@ -11,8 +11,12 @@ from collections.abc import Iterable
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement import stateful_set
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Explained
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, beyond, of_failover
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import MappedStep
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
+    FailoverStep,
+    build_failover_mapping,
+    list_uncovered_settings,
+)
 from kubeproof.models.logic import TRUE
 
 
@@ -21,10 +25,10 @@ class StatefulSet(stateful_set.StatefulSet):
 
     progress = stateful_set.StatefulSet.progress._replace(settled=TRUE)
 
-    def take(self, writes: Iterable[Write], step: Moved) -> Explained:
+    def take(self, writes: Iterable[Write], step: FailoverStep) -> MappedStep:
         if step.move.task.kind == "statefulsets":
             writes = [write._replace(actor=stateful_set.AGENT) for write in writes]
         return super().take(writes, step)
 
 
-STATEFUL_SET = of_failover(StatefulSet, lambda cluster: beyond(cluster, "statefulset", SCALINGS))
+STATEFUL_SET = build_failover_mapping(StatefulSet, lambda cluster: list_uncovered_settings(cluster, "statefulset", SCALINGS))

@@ -1,9 +1,9 @@
 """Connects a refinement mapping to the model of `kubeproof explore failover`.
 
 A mapping (see ../abstraction.py) follows a sequence of writes. But a state of this model has no history, and symmetry reduction
-renames its pods at each step. So for each transition, `of_failover` starts a fresh mapping from the stored objects, undoes the
-renaming, and has it map the step's writes. Specifications treat all elements alike, so these separately checked steps join to
-one behavior.
+renames its pods at each step. So for each transition, `build_failover_mapping` starts a fresh mapping from the stored
+objects, undoes the renaming, and has it map the step's writes. Specifications treat all elements alike, so these separately
+checked steps join to one behavior.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
-from kubeproof.conformance.systems.kubernetes.model.failover.state import REPLICA, State, renamed_state
+from kubeproof.conformance.systems.kubernetes.model.failover.state import REPLICA, State, rename_state
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, of
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Explained
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, MappedStep
 
 
-class Moved(NamedTuple):
+class FailoverStep(NamedTuple):
     """A step with the states before and after it."""
 
     before: State
@@ -32,7 +32,7 @@ class Moved(NamedTuple):
     after: State
 
 
-def of_failover(mapping_class: type[Abstraction], leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
+def build_failover_mapping(mapping_class: type[Abstraction], leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
     """Return the RefinementMap for a mapping class. A state's objects count as created in the order of the class's `kinds`."""
     # Each fault of this model takes from a budget. Other moves with such an action have to happen, as when a kubelet reports that
     # a terminating pod is not ready.
@@ -43,57 +43,59 @@ def of_failover(mapping_class: type[Abstraction], leaves_out: Callable[[Cluster]
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         cluster = model.system
-        localized = dict[Explained, Abstract]()
+        localized = dict[MappedStep, Abstract]()
 
         def translate(transition: Transition) -> Abstract:
             _, state, event, _ = transition
             assert isinstance(cluster, Cluster)
             assert isinstance(state, State)
             assert isinstance(event, Event)
-            move = cluster.move(state, event)
+            move = cluster.get_move(state, event)
             after = move.after
             for renaming in filter(None, reversed(move.renamings)):
-                after = renamed_state(after, renaming.inverse)
-            step = Moved(state, move, after)
-            past = [_write(None, item) for kind in mapping_class.kinds or () for item in of(state.items, kind)]
+                after = rename_state(after, renaming.inverse)
+            step = FailoverStep(state, move, after)
+            past = [
+                _make_write(None, item) for kind in mapping_class.kinds or () for item in select_collection(state.items, kind)
+            ]
             abstraction = mapping_class(past)
             abstraction.resume(past, step)
             exchanges = move.effect.exchanges if move.effect else ()
             explained = abstraction.take(
-                [_write(exchange.before, exchange.served.after) for exchange in exchanges if exchange.has_changed], step
+                [_make_write(exchange.before, exchange.served.after) for exchange in exchanges if exchange.has_changed], step
             )
             if explained not in localized:
                 localized[explained] = abstraction.localize(explained)
             return localized[explained]
 
-        return Reading(mapping_class(()).world(), [], [*taken], translate, progress=progress)
+        return Reading(mapping_class(()).build_world(), [], [*taken], translate, progress=progress)
 
-    def uncovered(model: Model) -> list[str]:
+    def list_uncovered(model: Model) -> list[str]:
         return leaves_out(model.system) if isinstance(model.system, Cluster) else ["other systems than failover"]
 
-    return RefinementMap(mapping_class.specification, uncovered, read)
+    return RefinementMap(mapping_class.specification, list_uncovered, read)
 
 
-def _write(old: Item | None, new: Item | None) -> Write:
+def _make_write(old: Item | None, new: Item | None) -> Write:
     written = new or old
     assert written is not None
     return Write("", written.collection, old.value if old else None, new.value if new else None)
 
 
-def other_writers(cluster: Cluster) -> list[str]:
+def list_other_writers(cluster: Cluster) -> list[str]:
     """Name what breaks the assumption that one leader knows the outcome of all writes of its role (control_plane.ONE_WRITER)."""
     if cluster.fault not in (faults.NONE, faults.CRASH, faults.NODE):
         return [f"fault={cluster.fault}: it assumes a single leader, which knows the outcome of all writes"]
     return ["lists from an API server that lags"] if REPLICA in cluster.settings.keepers else []
 
 
-def beyond(cluster: Cluster, workload: str, *moves: str) -> list[str]:
+def list_uncovered_settings(cluster: Cluster, workload: str, *moves: str) -> list[str]:
     """Return the settings of a cluster that are outside a specification which covers only `workload`, and none of `moves`."""
     if cluster.settings.workload is not WORKLOADS[workload]:
         return [f"other workloads than {workload}"]
-    return other_writers(cluster) + [move for move in moves if move in cluster.settings.allowed]
+    return list_other_writers(cluster) + [move for move in moves if move in cluster.settings.allowed]
 
 
-def pods_of(state: State) -> dict[str, Item]:
+def index_stored_pods(state: State) -> dict[str, Item]:
     """Return the stored pods by their uids."""
-    return {pod.uid: pod for pod in of(state.items, "pods")}
+    return {pod.uid: pod for pod in select_collection(state.items, "pods")}

@@ -13,13 +13,17 @@ from kubeproof.conformance.refinement.maps import Progress
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, State
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_active
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement import surge
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, beyond, of_failover
-from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
+    FailoverStep,
+    build_failover_mapping,
+    list_uncovered_settings,
+)
+from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.models import surge as spec
 
 KIND = "replicasets"
@@ -35,27 +39,27 @@ class Surge(surge.Surge):
         self._awaits = False
         self._has_resized = False
 
-    def state(self) -> Tuples:
-        state = super().state()
+    def compute_state(self) -> Tuples:
+        state = super().compute_state()
         cached: Tuples = {} if self._awaits else {spec.cached: state[spec.given]}
         return {**state, **cached, spec.queued: [()], spec.awaits: [()] if self._awaits else []}
 
     def resume(self, past: Iterable[Write], step: object) -> None:
-        assert isinstance(step, Moved)
+        assert isinstance(step, FailoverStep)
         super().resume(past, None)
         self._awaits = _has_stale_sizes(step.before)
         self._has_resized = False
-        for replica_set in of(step.before.items, KIND):
+        for replica_set in select_collection(step.before.items, KIND):
             self._assume_observed(replica_set.uid, _find_observed_size(step.before, replica_set))
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         yield from super().follow(writes, step)
-        if not isinstance(step, Moved):
+        if not isinstance(step, FailoverStep):
             return
         if self._awaits and not _has_stale_sizes(step.after):
             yield "observe", {}
         self._awaits = _has_stale_sizes(step.after)
-        for replica_set in of(step.after.items, KIND):
+        for replica_set in select_collection(step.after.items, KIND):
             count = _find_observed_size(step.after, replica_set)
             yield from self.observe_size(replica_set.uid, count)
             self._assume_observed(replica_set.uid, count)
@@ -80,7 +84,7 @@ class Surge(surge.Surge):
 
 
 def _has_stale_sizes(state: State) -> bool:
-    stored = of(state.items, KIND)
+    stored = select_collection(state.items, KIND)
     caches = [
         delay.items
         for delay in state.delays
@@ -90,21 +94,29 @@ def _has_stale_sizes(state: State) -> bool:
 
 
 def _get_sizes(replica_sets: Iterable[Item]) -> dict[str, int]:
-    return {replica_set.uid: size(replica_set.value) for replica_set in replica_sets if size(replica_set.value)}
+    return {
+        replica_set.uid: get_spec_replicas(replica_set.value)
+        for replica_set in replica_sets
+        if get_spec_replicas(replica_set.value)
+    }
 
 
 def _find_observed_size(state: State, replica_set: Item) -> int:
     """Return the size by which a ReplicaSet acts. While creations are in flight, that is at least the one that led to them."""
-    observed = size(replica_set.value)
+    observed = get_spec_replicas(replica_set.value)
     for delay in state.delays:
         if (delay.task.kind, delay.task.name) != (KIND, replica_set.name):
             continue
         if (delay.holder, delay.collection) == (CURRENT, KIND):
             observed = sum(_get_sizes(delay.items).values())
         elif delay.is_in_flight and (creations := sum(request.key == "pods/" for request in delay.items)):
-            pods = [pod for pod in of(state.items, "pods") if controller(pod.value) == replica_set.uid and is_active(pod.value)]
+            pods = [
+                pod
+                for pod in select_collection(state.items, "pods")
+                if controller(pod.value) == replica_set.uid and is_active(pod.value)
+            ]
             observed = max(observed, len(pods) + creations)
     return observed
 
 
-SURGE = of_failover(Surge, lambda cluster: beyond(cluster, "deployment", SCALINGS))
+SURGE = build_failover_mapping(Surge, lambda cluster: list_uncovered_settings(cluster, "deployment", SCALINGS))

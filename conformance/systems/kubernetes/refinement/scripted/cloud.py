@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, finalizers, is_deleted, name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
 from kubeproof.impl.cloud import USER_AGENT
@@ -34,14 +34,14 @@ class Balancers(Abstraction):
         self._services: dict[str, Object | None] = {}
         self._balancers: set[str] = set()
 
-    def leaves_out(self) -> list[str]:
+    def list_uncovered(self) -> list[str]:
         names = [name(write.value) for write in self.writes if write.kind == "services" and write.creates]
         is_covered = len(names) == len({*names}) and any(
-            service["spec"]["type"] == "LoadBalancer" for service in self.versions("services")
+            service["spec"]["type"] == "LoadBalancer" for service in self.list_versions("services")
         )
         return [] if is_covered else ["scripts without load balancers, or that use the name of a Service twice"]
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         protected = [key for key, service in self._services.items() if FINALIZER in finalizers(service)]
         return {
             spec.leads: [USER_AGENT] if self._leads else [],
@@ -87,4 +87,4 @@ class Balancers(Abstraction):
             yield "remove_finalizer", LEADER | service
 
 
-BALANCERS = of_scripts(Balancers)
+BALANCERS = build_script_mapping(Balancers)

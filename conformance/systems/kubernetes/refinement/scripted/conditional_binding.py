@@ -12,8 +12,8 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, choose_share, has_whole_processors
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
 from kubeproof.models import conditional_binding as spec
@@ -31,11 +31,11 @@ class ConditionalBinding(Abstraction):
         self._deleted: set[str] = set()
         self._read: set[str] = set()
 
-    def leaves_out(self) -> list[str]:
-        is_covered = any(write.change == BINDS for write in self.writes) and has_whole_processors(self.versions("pods"))
+    def list_uncovered(self) -> list[str]:
+        is_covered = any(write.change == BINDS for write in self.writes) and has_whole_processors(self.list_versions("pods"))
         return [] if is_covered else ["scripts without bindings, or with pods that request a part of a processor"]
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.bound: [(pod, share.node) for pod, share in self._shares.items()],
             spec.share: self._shares.items(),
@@ -45,10 +45,10 @@ class ConditionalBinding(Abstraction):
             spec.unchanged: (),
         }
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {spec.Unit: [unit for share in self._shares.values() for unit in share.units]}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         shares = elements[spec.Share]
         return {
             spec.node: [(share, share.node) for share in shares],
@@ -65,11 +65,11 @@ class ConditionalBinding(Abstraction):
                 yield "delete", {"p": pod}
                 yield "observe_deletion", {"s": SCHEDULER, "p": pod}
             elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
-                share = self._shares[pod] = share_for(write.value, node, taken)
+                share = self._shares[pod] = choose_share(write.value, node, taken)
                 self._read |= {other for other, other_share in taken.items() if other_share.node == share.node}
                 yield "read", {"s": SCHEDULER, "n": share.node}
                 yield "request", {"s": SCHEDULER, "p": pod, "h": share}
                 yield "bind", {"p": pod, "h": share}
 
 
-CONDITIONAL_BINDING = of_scripts(ConditionalBinding)
+CONDITIONAL_BINDING = build_script_mapping(ConditionalBinding)

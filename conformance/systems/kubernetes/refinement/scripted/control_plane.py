@@ -18,10 +18,10 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, choose_share, has_whole_processors
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
-from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
 from kubeproof.impl.apiserver.messages import Request
@@ -40,7 +40,7 @@ Version = tuple[str, str]
 """A write, as (BIRTH, BINDING or REMOVAL, the UID of a pod)."""
 
 
-class Places(NamedTuple):
+class PodAssignment(NamedTuple):
     """The replica number and the CPUs that an assignment gives to a pod."""
 
     pod: str
@@ -65,17 +65,17 @@ class ControlPlane(Abstraction):
         self._awaits: dict[Process, set[Version]] = {}
         self._shares: dict[str, Share] = {}
 
-    def leaves_out(self) -> list[str]:
+    def list_uncovered(self) -> list[str]:
         pods = [write for write in self.writes if write.kind == "pods"]
         is_alone = {write.actor for write in pods if write.creates} == {"replicaset-controller"}
         is_covered = (
-            is_alone and len({*map(uid, self.versions("replicasets"))}) == 1 and any(write.change == BINDS for write in pods)
+            is_alone and len({*map(uid, self.list_versions("replicasets"))}) == 1 and any(write.change == BINDS for write in pods)
         )
-        if is_covered and has_whole_processors(self.versions("pods")):
+        if is_covered and has_whole_processors(self.list_versions("pods")):
             return []
         return ["scripts with other pods than those of one ReplicaSet, which are scheduled and request whole processors"]
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.wanted: product([OWNER], range(self._wanted)),
             spec.written: self._written,
@@ -89,7 +89,7 @@ class ControlPlane(Abstraction):
             spec.unanswered: (),
         }
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {
             spec.Pod: [*self._shares],
             spec.Version: [*product((BIRTH, BINDING, REMOVAL), self._shares)],
@@ -101,7 +101,7 @@ class ControlPlane(Abstraction):
             spec.Role: [MANAGER, SCHEDULER],
         }
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         pods = elements[spec.Pod]
         versions = elements[spec.Version]
         entries = [(assignment, entry) for assignment in elements[spec.Assignment] for entry in assignment]
@@ -124,9 +124,9 @@ class ControlPlane(Abstraction):
             yield from self._take_over((role, 0))
         for write in writes:
             if write.kind == "pods":
-                yield from self._of_pod(write, step)
+                yield from self._explain_pod(write, step)
             else:
-                yield from self._of_replica_set(write)
+                yield from self._explain_replica_set(write)
         if step.name == CAUGHT_UP:
             for replica in range(self._replicas, self._wanted):
                 yield "scale_down", {"o": OWNER, "x": replica}
@@ -148,45 +148,62 @@ class ControlPlane(Abstraction):
         yield "take_over", {"w": process}
         yield "relist", {"w": process, "a": SERVER}
 
-    def _of_replica_set(self, write: Write) -> Iterator[Proposal]:
-        self._replicas = size(write.new)
+    def _explain_replica_set(self, write: Write) -> Iterator[Proposal]:
+        self._replicas = get_spec_replicas(write.new)
         for replica in range(self._wanted, self._replicas):
             yield "scale_up", {"o": OWNER, "x": replica}
         self._wanted = max(self._wanted, self._replicas)
 
-    def _of_pod(self, write: Write, step: Step) -> Iterator[Proposal]:
+    def _explain_pod(self, write: Write, step: Step) -> Iterator[Proposal]:
         pod = uid(write.value)
         if write.old is None:
             yield self._create(pod)
-            yield from self._applied((BIRTH, pod))
+            yield from self._apply((BIRTH, pod))
         elif write.change == BINDS and (node := step.objects.get("nodes", node_of(write.new))):
-            self._shares[pod] = share_for(write.value, node, {other: self._shares[other] for other in self._present()})
+            self._shares[pod] = choose_share(
+                write.value, node, {other: self._shares[other] for other in self._list_present_pods()}
+            )
             self._senders[BINDING, pod] = self._leaders[SCHEDULER]
-            yield "bind", {"w": self._leaders[SCHEDULER], "p": pod, "v": (BINDING, pod), "m": self._assignment(self._present())}
-            yield from self._applied((BINDING, pod))
+            yield (
+                "bind",
+                {
+                    "w": self._leaders[SCHEDULER],
+                    "p": pod,
+                    "v": (BINDING, pod),
+                    "m": self._build_assignment(self._list_present_pods()),
+                },
+            )
+            yield from self._apply((BINDING, pod))
         elif is_active(write.old) and not (write.new and is_active(write.new)):
             yield "delete", {"p": pod}
-            yield from self._observed((REMOVAL, pod))
+            yield from self._deliver_to_all((REMOVAL, pod))
 
     def _create(self, pod: str) -> Proposal:
         self._shares[pod] = NOWHERE
         self._senders[BIRTH, pod] = self._leaders[MANAGER]
-        return "create", {"w": self._leaders[MANAGER], "o": OWNER, "p": pod, "m": self._assignment([*self._present(), pod])}
+        return "create", {
+            "w": self._leaders[MANAGER],
+            "o": OWNER,
+            "p": pod,
+            "m": self._build_assignment([*self._list_present_pods(), pod]),
+        }
 
-    def _present(self) -> list[str]:
+    def _list_present_pods(self) -> list[str]:
         return [pod for pod in self._shares if (BIRTH, pod) in self._written and (REMOVAL, pod) not in self._written]
 
-    def _assignment(self, counted: list[str]) -> tuple[Places, ...]:
-        return tuple([Places(pod, counted.index(pod) if pod in counted else 0, share) for pod, share in self._shares.items()])
+    def _build_assignment(self, counted: list[str]) -> tuple[PodAssignment, ...]:
+        return tuple(
+            [PodAssignment(pod, counted.index(pod) if pod in counted else 0, share) for pod, share in self._shares.items()]
+        )
 
-    def _applied(self, version: Version) -> Iterator[Proposal]:
+    def _apply(self, version: Version) -> Iterator[Proposal]:
         sender = self._senders[version]
         self._awaits[sender].add(version)
         yield "write", {"v": version}
         yield "respond", {"w": sender, "v": version}
-        yield from self._observed(version)
+        yield from self._deliver_to_all(version)
 
-    def _observed(self, version: Version) -> Iterator[Proposal]:
+    def _deliver_to_all(self, version: Version) -> Iterator[Proposal]:
         self._written.add(version)
         yield "server_observe", {"a": SERVER, "v": version}
         for process in self._leaders.values():
@@ -194,4 +211,4 @@ class ControlPlane(Abstraction):
             yield "watch_event", {"w": process, "a": SERVER, "v": version}
 
 
-CONTROL_PLANE = of_scripts(ControlPlane)
+CONTROL_PLANE = build_script_mapping(ControlPlane)

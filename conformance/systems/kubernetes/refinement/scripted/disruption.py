@@ -14,8 +14,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import is_healthy, 
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
-from kubeproof.conformance.systems.kubernetes.rules.readiness import covered
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.rules.readiness import find_covered_pods
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import disruption as spec
 
@@ -31,13 +31,13 @@ class Disruption(Abstraction):
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
-        self._budgets = self.versions(BUDGETS)
+        self._budgets = self.list_versions(BUDGETS)
         self._healthy: set[str] = set()
         self._disrupted: set[str] = set()
         self._keepers: dict[int, str] = {}
         self._allowed = 0
 
-    def leaves_out(self) -> list[str]:
+    def list_uncovered(self) -> list[str]:
         is_fixed = len({(uid(budget), budget["metadata"]["generation"]) for budget in self._budgets}) == 1
         is_covered = is_fixed and isinstance(self._budgets[0]["spec"].get("minAvailable"), int)
         return [] if is_covered else ["scripts without exactly one disruption budget whose minAvailable is a fixed number"]
@@ -46,13 +46,13 @@ class Disruption(Abstraction):
     def _needed(self) -> int:
         return int(self._budgets[0]["spec"]["minAvailable"])
 
-    def rigid(self, _elements: Elements) -> Tuples:
+    def compute_rigid(self, _elements: Elements) -> Tuples:
         return {spec.needed: range(self._needed)}
 
-    def fixed(self) -> Elements:
+    def list_fixed_elements(self) -> Elements:
         return {spec.Place: range(self._needed)}
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.healthy: self._healthy,
             spec.disrupted: self._disrupted,
@@ -63,20 +63,20 @@ class Disruption(Abstraction):
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for write in writes:
             if write.kind == BUDGETS:
-                yield from self._of_budget(write)
+                yield from self._explain_budget(write)
             else:
-                yield from self._of_pod(write, step.objects)
+                yield from self._explain_pod(write, step.objects)
             for place in range(self._needed + self._allowed):
-                if place not in self._keepers and (spare := self._spare()):
+                if place not in self._keepers and (spare := self._find_spare_pod()):
                     self._keepers[place] = spare
                     yield "keep", {"p": spare, "x": place}
 
-    def _spare(self) -> str:
+    def _find_spare_pod(self) -> str:
         """Return a healthy pod that is not being evicted and keeps no place, or ""."""
         return min(self._healthy - self._disrupted - {*self._keepers.values()}, default="")
 
-    def _of_pod(self, write: Write, objects: Objects) -> Iterator[Proposal]:
-        healthy = {name(pod) for pod in covered(objects, self._budgets[0]) if is_healthy(pod)}
+    def _explain_pod(self, write: Write, objects: Objects) -> Iterator[Proposal]:
+        healthy = {name(pod) for pod in find_covered_pods(objects, self._budgets[0]) if is_healthy(pod)}
         for pod in healthy - self._healthy:
             yield "become_healthy", {"p": pod}
         for pod in self._healthy - healthy:
@@ -84,7 +84,7 @@ class Disruption(Abstraction):
             yield "delete" if write.request.path.endswith("/eviction") else "fail", {"p": pod}
         self._healthy = healthy
 
-    def _of_budget(self, write: Write) -> Iterator[Proposal]:
+    def _explain_budget(self, write: Write) -> Iterator[Proposal]:
         old = self._needed + self._allowed
         self._allowed = write.value["status"].get("disruptionsAllowed", 0)
         new = self._needed + self._allowed
@@ -103,8 +103,8 @@ class Disruption(Abstraction):
             self._keepers.pop(place, None)
             yield "withdraw", {"x": place}
         for place in range(old, new):
-            self._keepers[place] = self._spare() or "no pod"
+            self._keepers[place] = self._find_spare_pod() or "no pod"
             yield "allow", {"p": self._keepers[place], "x": place}
 
 
-DISRUPTION = of_scripts(Disruption)
+DISRUPTION = build_script_mapping(Disruption)

@@ -12,18 +12,18 @@ from itertools import product
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
+    find_tolerations,
     has_ended,
     labels,
     name,
     node_of,
     selects_node,
-    tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import filters as spec
@@ -42,11 +42,11 @@ class Filters(Abstraction):
         self._nodes: dict[str, Object] = {}
         self._bound: dict[str, str] = {}
 
-    def leaves_out(self) -> list[str]:
+    def list_uncovered(self) -> list[str]:
         has_binding = any(write.change == BINDS for write in self.writes)
-        return [] if has_binding and self.versions("nodes") else ["scripts without nodes and bindings"]
+        return [] if has_binding and self.list_versions("nodes") else ["scripts without nodes and bindings"]
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {spec.counts: self._bound.items(), spec.bound: self._bound.items()}
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
@@ -58,31 +58,35 @@ class Filters(Abstraction):
                 yield "remove", {"p": pod}
                 yield "forget", {"p": pod}
             elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
-                node_id = f"{name(node)} {labels(node)} {placement.strict_taints(node)}"
+                node_id = f"{name(node)} {labels(node)} {placement.list_blocking_taints(node)}"
                 self._pods[pod] = write.value
                 self._nodes[node_id] = node
                 self._bound[pod] = node_id
                 yield "assume", {"p": pod, "n": node_id}
                 yield "bind", {"p": pod, "n": node_id}
 
-    def fixed(self) -> Elements:
-        return {spec.Taint: [*self._taints()], spec.Key: [key for node in self._nodes.values() for key in labels(node)]}
+    def list_fixed_elements(self) -> Elements:
+        return {spec.Taint: [*self._index_taints()], spec.Key: [key for node in self._nodes.values() for key in labels(node)]}
 
-    def _taints(self) -> dict[str, Object]:
-        return {repr(taint): taint for node in self._nodes.values() for taint in placement.strict_taints(node)}
+    def _index_taints(self) -> dict[str, Object]:
+        return {repr(taint): taint for node in self._nodes.values() for taint in placement.list_blocking_taints(node)}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         # As in the specification, p and q are the ids of pods, n and m those of nodes, and t is that of a taint.
         pods = [(pod, self._pods[pod]) for pod in elements[spec.Pod]]
         nodes = [(node, self._nodes[node]) for node in elements[spec.Node]]
         pairs = [(p, q, one, two) for (p, one), (q, two) in product(pods, pods)]
         return {
             spec.selects: [(p, n) for (p, pod), (n, node) in product(pods, nodes) if selects_node(pod, node)],
-            spec.tainted: [(n, repr(taint)) for n, node in nodes for taint in placement.strict_taints(node)],
-            spec.tolerates: [(p, t) for (p, pod), (t, taint) in product(pods, self._taints().items()) if tolerations(pod, taint)],
-            spec.same_port: [(p, q) for p, q, one, two in pairs if placement.shared_ports(one, two)],
+            spec.tainted: [(n, repr(taint)) for n, node in nodes for taint in placement.list_blocking_taints(node)],
+            spec.tolerates: [
+                (p, t) for (p, pod), (t, taint) in product(pods, self._index_taints().items()) if find_tolerations(pod, taint)
+            ],
+            spec.same_port: [(p, q) for p, q, one, two in pairs if placement.find_shared_ports(one, two)],
             spec.same_machine: [(n, m) for (n, one), (m, two) in product(nodes, nodes) if name(one) == name(two)],
-            spec.repels: [(p, q, key) for p, q, one, two in pairs for key in placement.repelling_keys(one, two, self._objects)],
+            spec.repels: [
+                (p, q, key) for p, q, one, two in pairs for key in placement.find_anti_affinity_keys(one, two, self._objects)
+            ],
             spec.near: [
                 (n, m, key)
                 for (n, one), (m, two), key in product(nodes, nodes, elements[spec.Key])
@@ -91,4 +95,4 @@ class Filters(Abstraction):
         }
 
 
-FILTERS = of_scripts(Filters)
+FILTERS = build_script_mapping(Filters)

@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import condition, n
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, START, Step
 from kubeproof.models import nodes as spec
 
@@ -30,23 +30,23 @@ class Nodes(Abstraction):
         super().__init__(writes)
         self._now = Fraction(START)
         self._leads = False
-        self._heard = dict.fromkeys(map(name, self.versions("leases")), self._now)
+        self._heard = dict.fromkeys(map(name, self.list_versions("leases")), self._now)
         self._evicted: set[str] = set()
 
-    def leaves_out(self) -> list[str]:
+    def list_uncovered(self) -> list[str]:
         return [] if self._heard else ["scripts without heartbeats"]
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.leads: [()] if self._leads else [],
             spec.evicted: self._evicted,
             spec.silence: [(node, self._now - time) for node, time in self._heard.items()],
         }
 
-    def beforehand(self) -> Tuples:
+    def get_prior_facts(self) -> Tuples:
         return {spec.stored: ()}
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         return {
             spec.node: [(node, node) for node in elements[spec.Renewal]],
             spec.length: [(seconds, seconds) for seconds in elements[spec.Passage]],
@@ -76,4 +76,4 @@ class Nodes(Abstraction):
             yield "evict", {"n": node}
 
 
-NODES = of_scripts(Nodes)
+NODES = build_script_mapping(Nodes)

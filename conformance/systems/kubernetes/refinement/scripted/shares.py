@@ -10,8 +10,8 @@ from __future__ import annotations
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, total_of
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, amount, at, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, sum_pod_resources
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, parse_amount, uid
 
 
 class Share(NamedTuple):
@@ -26,18 +26,18 @@ class Share(NamedTuple):
         return [(self.node, number) for number in self.processors]
 
 
-def _processors(pod: Object) -> float:
-    return total_of(pod["spec"], "requests").get("cpu", 0) / ONE
+def _count_requested_cpus(pod: Object) -> float:
+    return sum_pod_resources(pod["spec"], "requests").get("cpu", 0) / ONE
 
 
 def has_whole_processors(pods: list[Object]) -> bool:
     """Whether no pod requests a part of a processor."""
-    return all(_processors(pod).is_integer() for pod in pods)
+    return all(_count_requested_cpus(pod).is_integer() for pod in pods)
 
 
-def share_for(pod: Object, node: Object, taken: dict[str, Share]) -> Share:
+def choose_share(pod: Object, node: Object, taken: dict[str, Share]) -> Share:
     """Choose processors for a pod, given the shares that are `taken` by pod UID. If too few are free, it also gets used ones."""
     used = {unit for other, share in taken.items() if other != uid(pod) for unit in share.units}
-    numbers = range(int(amount(at(node, "status", "allocatable", "cpu"))))
+    numbers = range(int(parse_amount(at(node, "status", "allocatable", "cpu"))))
     free_first = sorted(numbers, key=lambda number: (name(node), number) in used)
-    return Share(name(node), tuple(free_first[: ceil(_processors(pod))]))
+    return Share(name(node), tuple(free_first[: ceil(_count_requested_cpus(pod))]))

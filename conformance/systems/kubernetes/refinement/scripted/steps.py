@@ -1,8 +1,8 @@
 """Connects a refinement mapping to scripts, the system `scripted`.
 
-An explored state of a script is just a choice of faults, and a position in the execution with these faults. So `of_scripts`
-runs one mapping (see ../abstraction.py) along each execution, from the empty store to its end, caches the mapped steps, and
-looks up each explored transition by its position.
+An explored state of a script is just a choice of faults, and a position in the execution with these faults. So
+`build_script_mapping` runs one mapping (see ../abstraction.py) along each execution, from the empty store to its end, caches
+the mapped steps, and looks up each explored transition by its position.
 """
 
 from __future__ import annotations
@@ -16,12 +16,18 @@ from kubeproof.conformance.explore.system import Step as Taken
 from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Abstraction, abstract, freeze, known
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    STUTTER,
+    Abstraction,
+    freeze,
+    intern_state,
+    intern_step,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, ERROR, RETRIES_S, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
 
 
-def of_scripts(mapping_class: type[Abstraction]) -> RefinementMap:
+def build_script_mapping(mapping_class: type[Abstraction]) -> RefinementMap:
     """Return the RefinementMap for a mapping class.
 
     Its instances know in advance the writes of the execution without faults.
@@ -30,17 +36,17 @@ def of_scripts(mapping_class: type[Abstraction]) -> RefinementMap:
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Executions):
             return ["other systems than scripted"]
-        return mapping_class(_writes(model.system)).leaves_out()
+        return mapping_class(_list_faultless_writes(model.system)).list_uncovered()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         executions = model.system
         assert isinstance(executions, Executions)
         setup = executions.setup.steps
-        writes = _writes(executions)
+        writes = _list_faultless_writes(executions)
 
         @cache
         def follow(faults: tuple[Fault, ...]) -> list[Abstract]:
-            return [*_translate(mapping_class(writes), [*setup, *executions.steps(faults)])]
+            return [*_translate(mapping_class(writes), [*setup, *executions.execute(faults)])]
 
         def translate(step: Transition) -> Abstract:
             after = step[3].state
@@ -51,14 +57,14 @@ def of_scripts(mapping_class: type[Abstraction]) -> RefinementMap:
         positions = range(1 - len(setup), 1)
         setup_transitions = [(0, Position(steps=steps - 1), Event("set up"), Taken(Position(steps=steps))) for steps in positions]
         start = mapping_class(writes)
-        first = First(known(freeze(start.state())), frozenset())
-        return Reading(start.world(), [first], [*taken], translate, setup_transitions, progress=mapping_class.progress)
+        first = First(intern_state(freeze(start.compute_state())), frozenset())
+        return Reading(start.build_world(), [first], [*taken], translate, setup_transitions, progress=mapping_class.progress)
 
     return RefinementMap(mapping_class.specification, leaves_out, read)
 
 
-def _writes(executions: Executions) -> list[Write]:
-    return [step.what for step in (*executions.setup.steps, *executions.steps(())) if isinstance(step.what, Write)]
+def _list_faultless_writes(executions: Executions) -> list[Write]:
+    return [step.what for step in (*executions.setup.steps, *executions.execute(())) if isinstance(step.what, Write)]
 
 
 def _translate(abstraction: Abstraction, steps: Sequence[Step]) -> Iterator[Abstract]:
@@ -66,7 +72,7 @@ def _translate(abstraction: Abstraction, steps: Sequence[Step]) -> Iterator[Abst
         writes = [step.what] if isinstance(step.what, Write) else []
         is_foreign = writes and not abstraction.select(writes)
         if is_foreign or _precedes_work(step, following):
-            yield abstract(STUTTER)
+            yield intern_step(STUTTER)
         else:
             yield abstraction.localize(abstraction.take(writes, step))
 

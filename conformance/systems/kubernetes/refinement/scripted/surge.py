@@ -17,9 +17,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement import surge
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
-from kubeproof.conformance.systems.kubernetes.rules.replicas import reported, size
-from kubeproof.conformance.systems.kubernetes.scripted.caches import DEPLOYMENT_CONTROLLER, Cached, is_current
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas, get_status_count
+from kubeproof.conformance.systems.kubernetes.scripted.caches import DEPLOYMENT_CONTROLLER, CacheSnapshot, is_current
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import surge as spec
@@ -44,9 +44,9 @@ class Surge(surge.Surge):
         self._knows_sizes = True
         """Whether the present sync has started with the stored sizes."""
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
-            **super().state(),
+            **super().compute_state(),
             spec.cached: self._cached,
             spec.counted: self._counted,
             spec.awaits: [()] if self._awaits else [],
@@ -65,31 +65,31 @@ class Surge(surge.Surge):
             yield from self._follow_manager(step.cached)
         if step.name == CRASH:
             yield "stop", {}
-            yield self._cache("start")
+            yield self._refresh_cache("start")
         if step.name == ERROR and isinstance(step.cause, Request):
             self._has_dropped_error |= self._shrinks_old(step.cause)
         yield from super().follow(writes, step)
 
-    def _follow_manager(self, cached: Cached) -> Iterator[Proposal]:
-        if is_current(cached.replica_sets, self.latest("replicasets")):
+    def _follow_manager(self, cached: CacheSnapshot) -> Iterator[Proposal]:
+        if is_current(cached.replica_sets, self.get_latest_writes("replicasets")):
             yield from self._follow_informer(cached)
-            if not cached.is_queued and is_current(cached.deployments, self.latest("deployments")):
-                yield from self._rest(cached)
+            if not cached.is_queued and is_current(cached.deployments, self.get_latest_writes("deployments")):
+                yield from self._explain_idle(cached)
         if cached.writes != self._turn:
             self._turn = cached.writes
             self._knows_sizes = not self._awaits
 
-    def _follow_informer(self, cached: Cached) -> Iterator[Proposal]:
+    def _follow_informer(self, cached: CacheSnapshot) -> Iterator[Proposal]:
         if cached.replica_sets != self._versions:
             self._versions = cached.replica_sets
             self._has_dropped_error = False
-            yield self._cache("observe")
-            for owner, write in self.latest("replicasets").items():
-                yield from self.observe_size(owner, size(write.new))
+            yield self._refresh_cache("observe")
+            for owner, write in self.get_latest_writes("replicasets").items():
+                yield from self.observe_size(owner, get_spec_replicas(write.new))
         elif cached.is_queued and not self._is_queued:
-            yield self._cache("observe")
+            yield self._refresh_cache("observe")
 
-    def _rest(self, cached: Cached) -> Iterator[Proposal]:
+    def _explain_idle(self, cached: CacheSnapshot) -> Iterator[Proposal]:
         """Map a controller with a current cache and an empty queue.
 
         The key stays queued where the real controller waits for something that the specification lacks.
@@ -99,7 +99,7 @@ class Surge(surge.Surge):
         yield from self.catch_up()
         # Recreate waits for terminating pods, and RollingUpdate for the status of a reduced ReplicaSet.
         is_rolling = at(self.deployment, "spec", "strategy", "type") == "RollingUpdate"
-        awaits_status = any(reported(replica_set) > size(replica_set) for replica_set in cached.replica_sets)
+        awaits_status = any(get_status_count(replica_set) > get_spec_replicas(replica_set) for replica_set in cached.replica_sets)
         if self._is_queued and is_rolling and not awaits_status and not self._has_dropped_error:
             self._is_queued = False
             yield "finish", {}
@@ -112,10 +112,14 @@ class Surge(surge.Surge):
         if request.method != "PUT" or not request.headers["user-agent"].endswith(DEPLOYMENT_CONTROLLER):
             return False
         wanted = json.loads(request.body)
-        stored = self.latest("replicasets").get(uid(wanted))
-        return stored is not None and uid(wanted) != self.latest_replica_set and size(wanted) < size(stored.new)
+        stored = self.get_latest_writes("replicasets").get(uid(wanted))
+        return (
+            stored is not None
+            and uid(wanted) != self.latest_replica_set
+            and get_spec_replicas(wanted) < get_spec_replicas(stored.new)
+        )
 
-    def _cache(self, action: str) -> Proposal:
+    def _refresh_cache(self, action: str) -> Proposal:
         self._cached = self.list_given()
         self._counted = {*self.reported}
         self._awaits = False
@@ -126,7 +130,7 @@ class Surge(surge.Surge):
     def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
         """Map a resize. A sync starts from its cache, and knows what it has written itself since."""
         if action == "grow" and self._awaits and self._knows_sizes:
-            yield self._cache("observe")
+            yield self._refresh_cache("observe")
         self._awaits = True
         yield action, arguments
 
@@ -135,4 +139,4 @@ class Surge(surge.Surge):
         yield from ()
 
 
-SURGE = of_scripts(Surge)
+SURGE = build_script_mapping(Surge)

@@ -12,8 +12,8 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
-from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, bound_volume, claimant, satisfies
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_bound_volume, get_claim_uid, satisfies
 from kubeproof.models import volume_binding as spec
 
 
@@ -31,13 +31,13 @@ class VolumeBinding(Abstraction):
         self._gone: set[str] = set()
         self._released: set[str] = set()
 
-    def rigid(self, elements: Elements) -> Tuples:
+    def compute_rigid(self, elements: Elements) -> Tuples:
         created = self._created
         volumes = [volume for volume in elements[spec.Volume] if volume in created]
         pairs = [(volume, claim) for volume in volumes for claim in elements[spec.Claim] if claim in created]
         return {spec.satisfies: [(volume, claim) for volume, claim in pairs if satisfies(created[volume], created[claim])]}
 
-    def state(self) -> Tuples:
+    def compute_state(self) -> Tuples:
         return {
             spec.reserved: [(volume, claim) for volume, claim in self._reserved.items() if claim],
             spec.bound: [(claim, volume) for claim, volume in self._bound.items() if volume],
@@ -46,12 +46,12 @@ class VolumeBinding(Abstraction):
         }
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        return self._of_volume(write) if write.kind == VOLUMES else self._of_claim(write)
+        return self._explain_volume(write) if write.kind == VOLUMES else self._explain_claim(write)
 
-    def _of_volume(self, write: Write) -> Iterator[Proposal]:
+    def _explain_volume(self, write: Write) -> Iterator[Proposal]:
         volume = name(write.value)
-        old_claim = claimant(write.old)
-        claim = claimant(write.value)
+        old_claim = get_claim_uid(write.old)
+        claim = get_claim_uid(write.value)
         self._created.setdefault(volume, write.value)
         self._reserved[volume] = claim
         if claim and claim != old_claim:
@@ -63,15 +63,15 @@ class VolumeBinding(Abstraction):
             self._released.add(volume)
             yield "release", {"v": volume, "c": claim}
 
-    def _of_claim(self, write: Write) -> Iterator[Proposal]:
+    def _explain_claim(self, write: Write) -> Iterator[Proposal]:
         claim = uid(write.value)
         self._created.setdefault(claim, write.value)
-        self._bound[claim] = bound_volume(write.value)
-        if self._bound[claim] != bound_volume(write.old):
+        self._bound[claim] = get_bound_volume(write.value)
+        if self._bound[claim] != get_bound_volume(write.old):
             yield "complete", {"c": claim, "v": self._bound[claim]}
         if write.new is None:
             self._gone.add(claim)
             yield "delete", {"c": claim}
 
 
-VOLUME_BINDING = of_scripts(VolumeBinding)
+VOLUME_BINDING = build_script_mapping(VolumeBinding)

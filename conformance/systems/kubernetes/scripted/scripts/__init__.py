@@ -44,7 +44,7 @@ MODULES = (
 )
 
 
-def _with_resyncs(make: Callable[[], Script]) -> Script:
+def _build_with_resync_rule(make: Callable[[], Script]) -> Script:
     """Build a script, and add the rule `resync_changes_nothing` if it runs any component."""
 
     def add(script: Script) -> Script:
@@ -54,4 +54,6 @@ def _with_resyncs(make: Callable[[], Script]) -> Script:
     return add(script) if script.controllers or script.cloud_controllers or script.scheduler or script.kubelets else script
 
 
-SCRIPTS = {script.__name__.replace("_", "-"): partial(_with_resyncs, script) for module in MODULES for script in module.SCRIPTS}
+SCRIPTS = {
+    script.__name__.replace("_", "-"): partial(_build_with_resync_rule, script) for module in MODULES for script in module.SCRIPTS
+}

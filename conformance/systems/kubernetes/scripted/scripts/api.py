@@ -39,15 +39,15 @@ from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, PODS, REPLIC
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.resource_quota import resource_quota
 
-ATOMIC = api.preconditions_are_kept, api.no_update_is_lost, api.deletions_wait
+ATOMICITY_RULES = api.preconditions_are_kept, api.no_update_is_lost, api.deletions_wait
 
 
-def label(resource: Resource, name: str, key: str) -> Send:
+def add_label(resource: Resource, name: str, key: str) -> Send:
     """Return a patch that adds a label."""
     return patch(resource, name, metadata={"labels": {key: "yes"}})
 
 
-def named(resource: Resource, name: str, *fields: str) -> dict[str, Any]:
+def make_preconditions(resource: Resource, name: str, *fields: str) -> dict[str, Any]:
     """Return preconditions: these fields of the metadata, as they are when a request is sent."""
     return {field: metadata_of(resource, name, field) for field in fields}
 
@@ -58,31 +58,33 @@ def updates() -> Script:
     again = delete(CONFIG_MAPS, "map"), new
     applied = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "map"}, "data": {"c": "3"}}
     changes = (
-        send("PUT", CONFIG_MAPS, "map", {"metadata": {"name": "map"} | named(CONFIG_MAPS, "map", "resourceVersion")}),
+        send(
+            "PUT", CONFIG_MAPS, "map", {"metadata": {"name": "map"} | make_preconditions(CONFIG_MAPS, "map", "resourceVersion")}
+        ),
         patch(CONFIG_MAPS, "map", data={"a": "1"}),
         send("PATCH", CONFIG_MAPS, "map", [{"op": "add", "path": "/data/b", "value": "2"}], "", "application/json-patch+json"),
         send("PATCH", CONFIG_MAPS, "map", applied, "?fieldManager=user", "application/apply-patch+yaml"),
-        patch(CONFIG_MAPS, "map", metadata=named(CONFIG_MAPS, "map", "resourceVersion"), data={"a": "4"}),
-        delete(CONFIG_MAPS, "map", preconditions=named(CONFIG_MAPS, "map", "resourceVersion")),
+        patch(CONFIG_MAPS, "map", metadata=make_preconditions(CONFIG_MAPS, "map", "resourceVersion"), data={"a": "4"}),
+        delete(CONFIG_MAPS, "map", preconditions=make_preconditions(CONFIG_MAPS, "map", "resourceVersion")),
     )
     actions: list[Send] = []
     for number, change in enumerate(changes):
-        actions += [change, racing(label(CONFIG_MAPS, "map", f"l{number}"))]
+        actions += [change, racing(add_label(CONFIG_MAPS, "map", f"l{number}"))]
     actions += [
         *(new, racing(new)),
-        *(patch(CONFIG_MAPS, "map", metadata=named(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
-        *(delete(CONFIG_MAPS, "map", preconditions=named(CONFIG_MAPS, "map", "uid")), racing(*again), new),
+        *(patch(CONFIG_MAPS, "map", metadata=make_preconditions(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
+        *(delete(CONFIG_MAPS, "map", preconditions=make_preconditions(CONFIG_MAPS, "map", "uid")), racing(*again), new),
         *(delete(CONFIG_MAPS, "map"), racing(patch(CONFIG_MAPS, "map", metadata=HOLD))),
-        *(patch(CONFIG_MAPS, "map", metadata={"finalizers": None}), racing(label(CONFIG_MAPS, "map", "last"))),
+        *(patch(CONFIG_MAPS, "map", metadata={"finalizers": None}), racing(add_label(CONFIG_MAPS, "map", "last"))),
     ]
-    return Script(ATOMIC, [create(CONFIG_MAPS, "map", data={"first": "0"})], actions)
+    return Script(ATOMICITY_RULES, [create(CONFIG_MAPS, "map", data={"first": "0"})], actions)
 
 
 def subresources() -> Script:
     """Bindings, evictions, scaling, reports and graceful deletions meet each other, and the replacement of their pod."""
 
     def bind_same(name: str, node: str) -> Send:
-        return bind(name, node, **named(PODS, name, "uid"))
+        return bind(name, node, **make_preconditions(PODS, name, "uid"))
 
     setup = [ACCOUNT, *map(pod, ("one", "two", "three")), pod("gated", schedulingGates=[{"name": "wait"}])]
     setup += [pod("held", metadata=HOLD), workload(REPLICA_SETS)]
@@ -91,21 +93,21 @@ def subresources() -> Script:
         *(bind_same("two", "a"), racing(remove("two"), pod("two"))),
         *(bind_same("held", "a"), racing(delete(PODS, "held")), bind_same("gated", "a")),
         *(delete(PODS, "three"), racing(bind_same("three", "a"))),
-        *(report("one"), racing(label(PODS, "one", "first"))),
+        *(report("one"), racing(add_label(PODS, "one", "first"))),
         patch(PODS, "one", spec={"nodeName": "c"}),
         patch(PODS, "one", spec={"activeDeadlineSeconds": 5}, status={"message": "only the status changes"}),
-        *(evict("one", preconditions=named(PODS, "one", "uid")), racing(remove("one"), pod("one", nodeName="a"))),
+        *(evict("one", preconditions=make_preconditions(PODS, "one", "uid")), racing(remove("one"), pod("one", nodeName="a"))),
         delete(PODS, "one"),
         patch(PODS, "one", metadata={"deletionTimestamp": None}),
         patch(PODS, "one", metadata=HOLD),
         send("PATCH", REPLICA_SETS, "web", {"spec": {"replicas": 3}}, "/scale", "application/merge-patch+json"),
-        racing(label(REPLICA_SETS, "web", "first")),
+        racing(add_label(REPLICA_SETS, "web", "first")),
         *(remove("held"), patch(PODS, "held", metadata={"finalizers": None})),
     ]
-    return Script([*ATOMIC, api.bound_once, api.deletions_are_final, api.status_and_spec_are_apart], setup, actions)
+    return Script([*ATOMICITY_RULES, api.bound_once, api.deletions_are_final, api.status_and_spec_are_apart], setup, actions)
 
 
-def _sized(name: str, cpu: str) -> Send:
+def _create_sized_pod(name: str, cpu: str) -> Send:
     return pod(name, containers=[container(cpu=cpu)])
 
 
@@ -113,11 +115,11 @@ def quotas() -> Script:
     """Pods of several sizes compete for a ResourceQuota, while its controller recounts."""
     quota = create(RESOURCE_QUOTAS, "quota", spec={"hard": {"pods": "3", "requests.cpu": "3", "configmaps": "1"}})
     actions = [
-        *(_sized("two", "2"), racing(_sized("rival", "2"))),
-        *(_sized("small", "100m"), racing(_sized("tiny", "100m"), _sized("last", "100m"))),
+        *(_create_sized_pod("two", "2"), racing(_create_sized_pod("rival", "2"))),
+        *(_create_sized_pod("small", "100m"), racing(_create_sized_pod("tiny", "100m"), _create_sized_pod("last", "100m"))),
         *(create(CONFIG_MAPS, "one"), racing(create(CONFIG_MAPS, "two"))),
         report("small", "False", "Succeeded"),
-        _sized("three", "3"),
+        _create_sized_pod("three", "3"),
         remove("two"),
         Converge(OPTIONS.resource_quota_sync_period),
     ]

@@ -48,57 +48,57 @@ CONTROLLERS = replica_set(AS_RELEASED), autoscaler(OPTIONS)
 RULES = autoscalers.autoscalers_keep_their_range, autoscalers.autoscalers_follow_the_load, autoscalers.autoscalers_keep_their_pace
 
 
-def _load(usage: str, resource: Resource = AUTOSCALERS, name: Name = "web") -> Send:
+def _set_load(usage: str, resource: Resource = AUTOSCALERS, name: Name = "web") -> Send:
     return patch(resource, name, metadata={"annotations": {autoscalers.USAGE: usage}})
 
 
-def _autoscaler(**spec: Any) -> Send:
+def _create_autoscaler(**spec: Any) -> Send:
     return create(
         AUTOSCALERS, "web", spec={"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}} | spec
     )
 
 
-def _average(type_: str, name: str) -> Object:
+def _make_average_metric(type_: str, name: str) -> Object:
     return {"type": type_, type_.lower(): {"metric": {"name": name}, "target": {"type": "AverageValue", "averageValue": "10"}}}
 
 
-def _behavior(direction: str, window_s: int, select: str, *policies: tuple[str, int, int]) -> Send:
+def _set_behavior(direction: str, window_s: int, select: str, *policies: tuple[str, int, int]) -> Send:
     listed = [{"type": type_, "value": value, "periodSeconds": period_s} for type_, value, period_s in policies]
     rules = {"stabilizationWindowSeconds": window_s, "selectPolicy": select, "policies": listed}
     return patch(AUTOSCALERS, "web", spec={"behavior": {direction: rules}})
 
 
-def _script(replicas: int, metrics: Sequence[Object], *actions: Action) -> Script:
+def _make_script(replicas: int, metrics: Sequence[Object], *actions: Action) -> Script:
     setup = ACCOUNT, workload(REPLICA_SETS, replicas=replicas)
-    return Script(RULES, setup, [_autoscaler(minReplicas=1, maxReplicas=12, metrics=metrics), *actions], CONTROLLERS)
+    return Script(RULES, setup, [_create_autoscaler(minReplicas=1, maxReplicas=12, metrics=metrics), *actions], CONTROLLERS)
 
 
 def autoscaling() -> Script:
     """The load of an autoscaled ReplicaSet rises beyond maxReplicas and falls below minReplicas, by several metrics."""
     metrics = [
         {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}},
-        _average("Pods", "requests"),
+        _make_average_metric("Pods", "requests"),
         {"type": "External", "external": {"metric": {"name": "queue"}, "target": {"type": "Value", "value": "10"}}},
     ]
     pods = workload(REPLICA_SETS, replicas=1, template=template(containers=[container(cpu="100m")]))
     actions = [
-        *(_autoscaler(minReplicas=2, maxReplicas=3, metrics=metrics), _load("cpu=900m,requests=50"), Wait(15)),
-        *(_behavior("scaleDown", 0, "Max", ("Pods", 4, 15)), _load("cpu=1m,requests=1,queue=1"), Wait(30)),
-        *(_load("cpu=900m,requests=50,queue=40"), scale(REPLICA_SETS, 5), Wait(15), scale(REPLICA_SETS, 0), Wait(15)),
+        *(_create_autoscaler(minReplicas=2, maxReplicas=3, metrics=metrics), _set_load("cpu=900m,requests=50"), Wait(15)),
+        *(_set_behavior("scaleDown", 0, "Max", ("Pods", 4, 15)), _set_load("cpu=1m,requests=1,queue=1"), Wait(30)),
+        *(_set_load("cpu=900m,requests=50,queue=40"), scale(REPLICA_SETS, 5), Wait(15), scale(REPLICA_SETS, 0), Wait(15)),
     ]
     return Script(RULES[:1], [ACCOUNT, pods], actions, CONTROLLERS, kubelets="a")
 
 
 def autoscaling_policies() -> Script:
     """A load rises and falls, briefly and for long, under windows and policies. One of two metrics is missing for a while."""
-    return _script(
+    return _make_script(
         2,
-        [_average("External", "queue"), _average("External", "mail")],
-        *(_load("queue=21,mail=0"), _load("queue=50,mail=0"), _load("queue=10,mail=10"), Wait(45)),
-        *(_behavior("scaleUp", 45, "Min", ("Pods", 2, 60), ("Percent", 100, 60)), _load("queue=120,mail=0"), Wait(135)),
-        *(_behavior("scaleDown", 0, "Disabled", ("Pods", 9, 15)), _load("queue=10,mail=0"), _load("queue=10")),
-        *(_behavior("scaleDown", 45, "Max", ("Pods", 1, 60), ("Percent", 25, 60)), Wait(60), _load("queue=80,mail=0")),
-        *(Wait(30), _load("queue=10,mail=25"), Wait(240)),
+        [_make_average_metric("External", "queue"), _make_average_metric("External", "mail")],
+        *(_set_load("queue=21,mail=0"), _set_load("queue=50,mail=0"), _set_load("queue=10,mail=10"), Wait(45)),
+        *(_set_behavior("scaleUp", 45, "Min", ("Pods", 2, 60), ("Percent", 100, 60)), _set_load("queue=120,mail=0"), Wait(135)),
+        *(_set_behavior("scaleDown", 0, "Disabled", ("Pods", 9, 15)), _set_load("queue=10,mail=0"), _set_load("queue=10")),
+        *(_set_behavior("scaleDown", 45, "Max", ("Pods", 1, 60), ("Percent", 25, 60)), Wait(60), _set_load("queue=80,mail=0")),
+        *(Wait(30), _set_load("queue=10,mail=25"), Wait(240)),
     )
 
 
@@ -106,10 +106,10 @@ def autoscaling_by_pods() -> Script:
     """Only some of four pods report their usage. It rises and falls, and one of them is not ready."""
 
     def loads(*usages: int) -> Send:
-        return together(*(_load(f"requests={usage}", PODS, nth_pod(number)) for number, usage in enumerate(usages)))
+        return together(*(_set_load(f"requests={usage}", PODS, nth_pod(number)) for number, usage in enumerate(usages)))
 
     running = together(*(report(nth_pod(number)) for number in range(3)))
-    no_window = _behavior("scaleDown", 0, "Max", ("Pods", 9, 15))
+    no_window = _set_behavior("scaleDown", 0, "Max", ("Pods", 9, 15))
     actions = (
         no_window,
         running,
@@ -123,7 +123,7 @@ def autoscaling_by_pods() -> Script:
         loads(25, 25),
         Wait(15),
     )
-    return _script(4, [_average("Pods", "requests")], *actions)
+    return _make_script(4, [_make_average_metric("Pods", "requests")], *actions)
 
 
 def autoscaling_walk() -> Script:
@@ -143,7 +143,7 @@ def autoscaling_walk() -> Script:
         level = random.choice((10, 20, 40, 50, 60, 70, 90))
         usages = [random.choice((f"cpu={level}m", f"cpu={level}m", f"cpu={level + 10}m", "")) for _ in names]
         state = random.choice((("True", "Running"), ("False", "Running"), ("False", "Pending")))
-        changes = [_load(usage, PODS, name) for name, usage in zip(names, usages, strict=True)]
+        changes = [_set_load(usage, PODS, name) for name, usage in zip(names, usages, strict=True)]
         return together(scale(REPLICA_SETS, len(names)), *changes, report("a", *state))
 
     setup = [ACCOUNT, workload(REPLICA_SETS, replicas=len(names))]
@@ -151,13 +151,13 @@ def autoscaling_walk() -> Script:
         setup += [
             pod(name, {} if name == "other" else WEB, nodeName="a", **(as_a_whole if name in ("d", "e", "f") else by_containers)),
             report(name),
-            _load("cpu=50m" if name in names else "cpu=900m", PODS, name),
+            _set_load("cpu=50m" if name in names else "cpu=900m", PODS, name),
         ]
     source = {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}
     metric = {"type": "Resource", "resource": source}
     of_container = {"type": "ContainerResource", "containerResource": source | {"container": "app"}}
-    setup += [report("failed", "True", "Failed"), delete(PODS, "leaving"), _autoscaler(maxReplicas=24, metrics=[metric])]
-    setup += [_behavior(direction, 0, "Max", ("Pods", 20, 1)) for direction in ("scaleUp", "scaleDown")]
+    setup += [report("failed", "True", "Failed"), delete(PODS, "leaving"), _create_autoscaler(maxReplicas=24, metrics=[metric])]
+    setup += [_set_behavior(direction, 0, "Max", ("Pods", 20, 1)) for direction in ("scaleUp", "scaleDown")]
 
     def walk(seeds: range) -> list[Action]:
         return [action for seed in seeds for action in (Decide(partial(loads, seed)), Converge(autoscalers.PERIOD_S))]

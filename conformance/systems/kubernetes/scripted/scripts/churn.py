@@ -42,7 +42,13 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     racing,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import FILTERS, REPELS_WEB, RULES, late_class, scheduling
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import (
+    FILTERS,
+    REPELS_WEB,
+    RULES,
+    create_delayed_class,
+    make_scheduler_script,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 
@@ -59,7 +65,7 @@ def _bind(name: str, volume_name: str) -> Send:
     return patch(PERSISTENT_VOLUME_CLAIMS, name, metadata=completed, spec={"volumeName": volume_name})
 
 
-def _demands(random: Random) -> list[Object]:
+def _draw_constraints(random: Random) -> list[Object]:
     """Return a part of a pod's spec for each filter."""
 
     def term(key: str) -> Object:
@@ -80,12 +86,12 @@ def _demands(random: Random) -> list[Object]:
     ]
 
 
-def _change_of_pod(random: Random, name: str, present: set[str], classes: Sequence[str]) -> Send:
+def _draw_pod_change(random: Random, name: str, present: set[str], classes: Sequence[str]) -> Send:
     app = {"app": random.choice(APPS)}
     if name not in present:
         present.add(name)
         spec: dict[str, Any] = {"containers": [container(cpu=random.choice("1123"))], "priorityClassName": random.choice(classes)}
-        for demand in random.sample(_demands(random), random.choice((0, 1, 1, 2))):
+        for demand in random.sample(_draw_constraints(random), random.choice((0, 1, 1, 2))):
             spec |= demand
         return pod(name, app, **spec)
     if random.random() < 0.7:
@@ -94,7 +100,7 @@ def _change_of_pod(random: Random, name: str, present: set[str], classes: Sequen
     return random.choice((patch(PODS, name, metadata={"labels": app}), report(name, "False", "Succeeded")))
 
 
-def _change_of_node(random: Random, name: str, present: set[str]) -> Send:
+def _draw_node_change(random: Random, name: str, present: set[str]) -> Send:
     zone = {ZONE: random.choice(ZONES)}
     if name not in present:
         present.add(name)
@@ -111,22 +117,22 @@ def _change_of_node(random: Random, name: str, present: set[str]) -> Send:
     return random.choice(changes)
 
 
-def _changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
+def _draw_changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
     """Yield changes of pods and nodes, some of which come together. Names are used again. The seed is fixed."""
     random = Random(1)
     present = {*HOSTS}
 
     def change() -> Send:
         if random.random() < 0.25:
-            return _change_of_node(random, random.choice(HOSTS), present)
+            return _draw_node_change(random, random.choice(HOSTS), present)
         name = f"pod-{random.randrange(14)}"
-        first = _change_of_pod(random, name, present, classes)
-        return together(first, _change_of_pod(random, name, present, classes)) if random.random() < 0.25 else first
+        first = _draw_pod_change(random, name, present, classes)
+        return together(first, _draw_pod_change(random, name, present, classes)) if random.random() < 0.25 else first
 
     return (together(*[change() for _ in range(random.choice((1, 1, 2)))]) for _ in range(count))
 
 
-def _without_lag(rule: Rule) -> Rule:
+def _forbid_lag(rule: Rule) -> Rule:
     """Return a stricter rule for scripts without faults, which assumes that the scheduler has observed all that the user did."""
 
     def holds(cause: object, history: History) -> Finding:
@@ -144,8 +150,8 @@ CLUSTER = (
 
 def churn() -> Script:
     """Pods with all kinds of demands come, change and go, and so do nodes. After each change, no pod that fits is pending."""
-    actions: list[Action] = [action for change in _changes(80, [""]) for action in (change, Converge())]
-    return scheduling(CLUSTER, *actions)._replace(rules=[*map(_without_lag, RULES)])
+    actions: list[Action] = [action for change in _draw_changes(80, [""]) for action in (change, Converge())]
+    return make_scheduler_script(CLUSTER, *actions)._replace(rules=[*map(_forbid_lag, RULES)])
 
 
 def churn_of_priorities() -> Script:
@@ -153,10 +159,10 @@ def churn_of_priorities() -> Script:
     classes = {"low": 1, "middle": 2, "high": 3}
     setup = *CLUSTER, *(create(PRIORITY_CLASSES, name, value=value) for name, value in classes.items())
     rules = *FILTERS, placement.victims_make_way, placement.nominations_are_respected
-    return scheduling(setup, *_changes(80, [*classes]))._replace(rules=[*map(_without_lag, rules)])
+    return make_scheduler_script(setup, *_draw_changes(80, [*classes]))._replace(rules=[*map(_forbid_lag, rules)])
 
 
-def _on(name: str, host: str, *claims: str, cpu: str = "3") -> Send:
+def _create_pod_for(name: str, host: str, *claims: str, cpu: str = "3") -> Send:
     return pod(name, containers=[container(cpu=cpu)], nodeSelector={HOSTNAME: host} if host else {}, volumes=uses(*claims))
 
 
@@ -169,28 +175,31 @@ def assumed_pods() -> Script:
 
     setup = [
         *map(node, HOSTS),
-        late_class("local"),
-        late_class("made", DRIVER),
+        create_delayed_class("local"),
+        create_delayed_class("made", DRIVER),
         local("disk", "a"),
         local("far", "nowhere", claimRef={"namespace": "default", "name": "far"}),
         *(claim(name, storageClassName="local") for name in ("first", "second", "far")),
         *(claim(name, storageClassName="made") for name in ("refused", "lost", "one", "two")),
     ]
     actions = [
-        *(_on("far", "", "far", cpu="0"), _bind("far", "far")),
-        together(_on("first", "", "first"), _on("second", "", "second", cpu="1")),
-        together(patch(PODS, "first", metadata={"labels": {"app": "web"}}), _on("rival", "a")),
-        *(_bind("first", "disk"), together(_on("refused", "b", "refused"), _on("lost", "c", "lost"))),
+        *(_create_pod_for("far", "", "far", cpu="0"), _bind("far", "far")),
+        together(_create_pod_for("first", "", "first"), _create_pod_for("second", "", "second", cpu="1")),
+        together(patch(PODS, "first", metadata={"labels": {"app": "web"}}), _create_pod_for("rival", "a")),
+        *(_bind("first", "disk"), together(_create_pod_for("refused", "b", "refused"), _create_pod_for("lost", "c", "lost"))),
         together(
             patch(PERSISTENT_VOLUME_CLAIMS, "refused", metadata={"annotations": {SELECTED_NODE: None}}),
             patch(PERSISTENT_VOLUME_CLAIMS, "lost", metadata={"finalizers": None}),
             delete(PERSISTENT_VOLUME_CLAIMS, "lost"),
         ),
-        *(together(remove("refused"), _on("refused", "b", "one", "two"), _on("heir", "c")), _on("late", "b")),
+        *(
+            together(remove("refused"), _create_pod_for("refused", "b", "one", "two"), _create_pod_for("heir", "c")),
+            _create_pod_for("late", "b"),
+        ),
         together(local("one", "b"), _bind("one", "one")),
         together(local("two", "b"), _bind("two", "two")),
     ]
-    script = scheduling(setup, *actions, disturbed=["persistentvolumes"])
+    script = make_scheduler_script(setup, *actions, disturbed=["persistentvolumes"])
     return script._replace(rules=[*RULES, volumes.volumes_keep_their_claim])
 
 
@@ -205,17 +214,21 @@ def missed_deletions() -> Script:
         *(patch(PERSISTENT_VOLUMES, "two", metadata={"finalizers": None}), delete(PERSISTENT_VOLUMES, "two")),
     )
     pods = together(
-        _on("homeless", "a"), pod("lonely", affinity=beside), _on("one", "", "one"), _on("two", "", "two"), pod("plain")
+        _create_pod_for("homeless", "a"),
+        pod("lonely", affinity=beside),
+        _create_pod_for("one", "", "one"),
+        _create_pod_for("two", "", "two"),
+        pod("plain"),
     )
     broken = Delay(["nodes", "pods", "persistentvolumes", "persistentvolumeclaims"], EXPIRE)
-    return scheduling(setup, broken, deletions, Converge(), pods)
+    return make_scheduler_script(setup, broken, deletions, Converge(), pods)
 
 
-def _full_node() -> list[Send]:
+def _create_full_node() -> list[Send]:
     return [create(PRIORITY_CLASSES, "high", value=10), node("a"), pod("low", containers=[container(cpu="4")], nodeName="a")]
 
 
-def _urgent(name: str, **fields: Any) -> Send:
+def _create_urgent_pod(name: str, **fields: Any) -> Send:
     return pod(name, containers=[container(cpu="2")], priorityClassName="high", **fields)
 
 
@@ -224,21 +237,23 @@ def queued_pods() -> Script:
     web = {"labels": {"app": "web"}}
     selector = {ZONE: "one"}
     actions = [
-        together(pod("new"), patch(PODS, "new", metadata=web), _urgent("brief"), remove("brief")),
-        together(_urgent("held", metadata=HOLD), delete(PODS, "held")),
-        together(pod("rejected", nodeSelector=selector), _urgent("gone", nodeSelector=selector), pod("plain")),
+        together(pod("new"), patch(PODS, "new", metadata=web), _create_urgent_pod("brief"), remove("brief")),
+        together(_create_urgent_pod("held", metadata=HOLD), delete(PODS, "held")),
+        together(pod("rejected", nodeSelector=selector), _create_urgent_pod("gone", nodeSelector=selector), pod("plain")),
         together(patch(PODS, "rejected", metadata=web), remove("gone")),
         patch(NODES, "a", metadata={"labels": selector}),
-        _urgent("urgent"),
+        _create_urgent_pod("urgent"),
     ]
-    script = scheduling([*_full_node(), pod("wary", affinity=REPELS_WEB, nodeName="a")], *actions)
+    script = make_scheduler_script([*_create_full_node(), pod("wary", affinity=REPELS_WEB, nodeName="a")], *actions)
     rules = *FILTERS, placement.victims_make_way
-    return script._replace(rules=[*map(_without_lag, rules)])
+    return script._replace(rules=[*map(_forbid_lag, rules)])
 
 
 def replaced_victim() -> Script:
     """The victim of a preemption is replaced by a pod of the same name and a higher priority."""
-    script = scheduling(_full_node(), _urgent("urgent"), racing(remove("low"), _urgent("low", nodeName="a")))
+    script = make_scheduler_script(
+        _create_full_node(), _create_urgent_pod("urgent"), racing(remove("low"), _create_urgent_pod("low", nodeName="a"))
+    )
     assert script.scheduler
     fixed = script._replace(rules=[placement.victims_make_way], scheduler=script.scheduler._replace(preempts_with_uid=True))
     return fixed.as_released([placement.victims_make_way], scheduler=script.scheduler)

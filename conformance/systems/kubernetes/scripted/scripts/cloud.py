@@ -83,19 +83,27 @@ def _cloud_refuses(*calls: str, slow_s: float = 0) -> Change:
     return Change(sentence, lambda history: history.cloud.set(history.now, Behaviour(frozenset(calls), slow_s)))
 
 
-def _service(name: str, metadata: dict[str, Any] | None = None, **spec: Any) -> Send:
+def _create_service(name: str, metadata: dict[str, Any] | None = None, **spec: Any) -> Send:
     return create(SERVICES, name, metadata=metadata or {}, spec={"type": "LoadBalancer", "ports": [{"port": 80}]} | spec)
 
 
 def balancers() -> Script:
     """One Service is deleted while its load balancer is being created. Another gets a node, and then changes its type."""
     plain = patch(SERVICES, "web", spec={"type": "ClusterIP"})
-    actions = _service("brief"), racing(delete(SERVICES, "brief")), _service("web"), node("b"), Converge(6), plain, Converge(6)
+    actions = (
+        _create_service("brief"),
+        racing(delete(SERVICES, "brief")),
+        _create_service("web"),
+        node("b"),
+        Converge(6),
+        plain,
+        Converge(6),
+    )
     rules = cloud.balancers_have_a_service, cloud.services_have_their_balancer
     return Script(rules, [node("a")], actions, cloud_controllers=lambda provider: [services.controller(provider)])
 
 
-def _route_controllers(provider: Cloud) -> list[Controller]:
+def _make_route_controllers(provider: Cloud) -> list[Controller]:
     return [route_controller.controller(provider, 10, "10.0.0.0/16", AS_RELEASED)]
 
 
@@ -108,7 +116,7 @@ def routes() -> Script:
         *(delete(NODES, "a"), Converge(20)),
     ]
     rules = cloud.routes_stay, cloud.available_networks_have_routes
-    return Script(rules, setup, actions, cloud_controllers=_route_controllers)
+    return Script(rules, setup, actions, cloud_controllers=_make_route_controllers)
 
 
 def instances() -> Script:
@@ -218,15 +226,30 @@ def refused_balancers() -> Script:
     nodes = [node(name, {cloud.EXCLUDED: value}) for name, value in (("a", "false"), ("b", ""), ("c", "true"))]
     setup = (
         *nodes,
-        _service("foreign", BYSTANDER, loadBalancerClass="example.com/balancer"),
-        _service("plain", BYSTANDER, type="NodePort"),
+        _create_service("foreign", BYSTANDER, loadBalancerClass="example.com/balancer"),
+        _create_service("plain", BYSTANDER, type="NodePort"),
     )
     recovers = _cloud_refuses(), Converge(60)
     actions = [
-        *(Fail("PATCH", "services/status"), _service("gone"), Delay(["services"]), delete(SERVICES, "gone"), Fail(), Wait(6)),
-        *(Converge(60), _cloud_refuses(slow_s=10), _service("brief"), delete(SERVICES, "brief"), Wait(15), Wait(15), *recovers),
-        _service("web", HOLD),
-        _service("second"),
+        *(
+            Fail("PATCH", "services/status"),
+            _create_service("gone"),
+            Delay(["services"]),
+            delete(SERVICES, "gone"),
+            Fail(),
+            Wait(6),
+        ),
+        *(
+            Converge(60),
+            _cloud_refuses(slow_s=10),
+            _create_service("brief"),
+            delete(SERVICES, "brief"),
+            Wait(15),
+            Wait(15),
+            *recovers,
+        ),
+        _create_service("web", HOLD),
+        _create_service("second"),
         _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"),
         node("d"),
         *recovers,
@@ -266,7 +289,7 @@ def refused_routes() -> Script:
         Converge(20),
     ]
     rules = what_is_foreign_stays, cloud.routes_stay, cloud.available_networks_have_routes, cloud.routes_lead_to_their_nodes
-    return Script(rules, [], actions, cloud_controllers=_route_controllers)
+    return Script(rules, [], actions, cloud_controllers=_make_route_controllers)
 
 
 def joining_instances() -> Script:

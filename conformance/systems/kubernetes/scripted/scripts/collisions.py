@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     send,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.api import ATOMIC, label, named
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.api import ATOMICITY_RULES, add_label, make_preconditions
 from kubeproof.conformance.systems.kubernetes.scripted.server import REPAIR
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import (
@@ -44,25 +44,27 @@ from kubeproof.impl.client.requests import (
     Resource,
 )
 
-RULES = *ATOMIC, api.accepted_writes_take_effect
+RULES = *ATOMICITY_RULES, api.accepted_writes_take_effect
 VERSION = "resourceVersion"
 
 
-def _release(resource: Resource, *preconditions: str) -> Send:
-    return patch(resource, "it", metadata={"finalizers": None} | named(resource, "it", *preconditions))
+def _remove_finalizers(resource: Resource, *preconditions: str) -> Send:
+    return patch(resource, "it", metadata={"finalizers": None} | make_preconditions(resource, "it", *preconditions))
 
 
 def _purge(resource: Resource) -> Send:
-    return together(_release(resource), delete(resource, "it", gracePeriodSeconds=0))
+    return together(_remove_finalizers(resource), delete(resource, "it", gracePeriodSeconds=0))
 
 
-def _collisions(resource: Resource, new: Send, requests: Sequence[tuple[Send, int]], *rivals: Send) -> Iterator[Action]:
+def _generate_collisions(resource: Resource, new: Send, requests: Sequence[tuple[Send, int]], *rivals: Send) -> Iterator[Action]:
     """Yield actions for each pair of a request and a rival, on a `new` object.
 
     Each request is given with the number of the store access after which the rival comes. A relabelling and a replacement of
     the object are always among the rivals.
     """
-    for (request, access), rival in product(requests, (label(resource, "it", "rival"), together(_purge(resource), new), *rivals)):
+    for (request, access), rival in product(
+        requests, (add_label(resource, "it", "rival"), together(_purge(resource), new), *rivals)
+    ):
         yield from (new, Interrupt(request, {access: rival}), _purge(resource))
 
 
@@ -70,18 +72,18 @@ def colliding_updates() -> Script:
     """Each way to change, release or delete a ConfigMap is interrupted by each other."""
     new = create(CONFIG_MAPS, "it")
     held = together(create(CONFIG_MAPS, "it", metadata=HOLD), delete(CONFIG_MAPS, "it"))
-    conditions = [named(CONFIG_MAPS, "it", *fields) for fields in ((), ("uid",), (VERSION,))]
+    conditions = [make_preconditions(CONFIG_MAPS, "it", *fields) for fields in ((), ("uid",), (VERSION,))]
     requests = [
         *(patch(CONFIG_MAPS, "it", metadata=given | {"labels": WEB}) for given in conditions),
         *(send("PUT", CONFIG_MAPS, "it", {"metadata": given | {"name": "it", "labels": WEB}}) for given in conditions[1:]),
         *(delete(CONFIG_MAPS, "it", preconditions=given) for given in conditions),
     ]
-    releases = _release(CONFIG_MAPS), _release(CONFIG_MAPS, VERSION), _release(CONFIG_MAPS, "uid")
+    releases = _remove_finalizers(CONFIG_MAPS), _remove_finalizers(CONFIG_MAPS, VERSION), _remove_finalizers(CONFIG_MAPS, "uid")
     rivals = patch(CONFIG_MAPS, "it", metadata=HOLD), delete(CONFIG_MAPS, "it")
     unlabel = patch(CONFIG_MAPS, "it", metadata={"labels": {"app": None}})
     actions = [
-        *_collisions(CONFIG_MAPS, new, [(request, 1) for request in requests], *rivals),
-        *_collisions(CONFIG_MAPS, held, [(request, 1) for request in releases]),
+        *_generate_collisions(CONFIG_MAPS, new, [(request, 1) for request in requests], *rivals),
+        *_generate_collisions(CONFIG_MAPS, held, [(request, 1) for request in releases]),
         *(new, requests[0], Interrupt(requests[0], {1: unlabel})),  # the patch changes nothing of what it has read
     ]
     return Script(RULES, [], actions)
@@ -89,25 +91,27 @@ def colliding_updates() -> Script:
 
 def colliding_bindings() -> Script:
     """Bindings and deletions of a pending pod are interrupted by bindings, deletions, finalizers and the pod's replacement."""
-    requests = [(bind("it", "a", **named(PODS, "it", field)), 1) for field in ("uid", VERSION)]
+    requests = [(bind("it", "a", **make_preconditions(PODS, "it", field)), 1) for field in ("uid", VERSION)]
     requests += [(delete(PODS, "it"), 1), (delete(PODS, "it"), 2)]
     rivals = bind("it", "b"), patch(PODS, "it", metadata=HOLD), delete(PODS, "it")
-    return Script([*RULES, api.bound_once], [ACCOUNT], [*_collisions(PODS, pod("it"), requests, *rivals)])
+    return Script([*RULES, api.bound_once], [ACCOUNT], [*_generate_collisions(PODS, pod("it"), requests, *rivals)])
 
 
 def colliding_deletions() -> Script:
     """Deletions, evictions and releases of a pod on a node are interrupted after each of their accesses to the store."""
     running = pod("it", nodeName="a")
     held = together(pod("it", metadata=HOLD, nodeName="a"), delete(PODS, "it"))
-    by_uid, by_version = ({"preconditions": named(PODS, "it", field), "gracePeriodSeconds": 0} for field in ("uid", VERSION))
+    by_uid, by_version = (
+        {"preconditions": make_preconditions(PODS, "it", field), "gracePeriodSeconds": 0} for field in ("uid", VERSION)
+    )
     requests = [
         *product([delete(PODS, "it", **by_version)], (1, 2)),
         *product([evict("it", **by_uid), evict("it", **by_version)], (1, 2, 3)),
     ]
     slowly = delete(PODS, "it", gracePeriodSeconds=10)
     actions = [
-        *_collisions(PODS, running, requests, remove("it")),
-        *_collisions(PODS, held, [(_release(PODS), 1), (slowly, 1)], remove("it")),
+        *_generate_collisions(PODS, running, requests, remove("it")),
+        *_generate_collisions(PODS, held, [(_remove_finalizers(PODS), 1), (slowly, 1)], remove("it")),
     ]
     return Script(RULES, [ACCOUNT], actions)
 
@@ -163,7 +167,7 @@ def allocations() -> Script:
         *(together(put(shape), rivals) for last, shape in pairwise([shapes[4], *walk]) if shape is not last),
         *(Wait(61), repair, rivals, Interrupt(repair, {2: delete(SERVICES, "it"), 3: new}), rivals, delete(SERVICES, "it")),
         *(Interrupt(new, {3: together(repair, rivals)}), rivals, put(shapes[2])),
-        *(Interrupt(put(shapes[3]), {2: label(SERVICES, "it", "rival")}), rivals),
+        *(Interrupt(put(shapes[3]), {2: add_label(SERVICES, "it", "rival")}), rivals),
         *(patch(SERVICES, "it", metadata=HOLD), delete(SERVICES, "it"), rivals),
     ]
     return Script([api.addresses_are_unique], [], actions)
@@ -180,7 +184,7 @@ def stale_cache() -> Script:
 
     def read(name: str, query: str) -> Send:
         def request(objects: Objects) -> Request:
-            version = named(CONFIG_MAPS, "it", VERSION)[VERSION](objects)
+            version = make_preconditions(CONFIG_MAPS, "it", VERSION)[VERSION](objects)
             return Request.to("GET", f"{CONFIG_MAPS.path('default', name)}?{query.format(version)}", {"user-agent": "user"})
 
         return Send((request,))
@@ -195,7 +199,7 @@ def stale_cache() -> Script:
         patch(RESOURCE_QUOTAS, "full/quota", status={"hard": hard, "used": {"configmaps": "0"}}),
     ]
     actions = [
-        *(cache(is_behind=True), label(CONFIG_MAPS, "it", "first"), reads, create(CONFIG_MAPS, "other"), reads),
+        *(cache(is_behind=True), add_label(CONFIG_MAPS, "it", "first"), reads, create(CONFIG_MAPS, "other"), reads),
         *(cache(is_behind=False), reads, cache(is_behind=True), delete(CONFIG_MAPS, "other"), reads),
         *(delete(NAMESPACES, "one"), Wait(5), delete(NAMESPACES, "two"), create(CONFIG_MAPS, "full/first")),
         forbidden(*(create(CONFIG_MAPS, f"{name}/late") for name in ("one", "two", "full", "absent"))),

@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.replica_sets import empty_set
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.replica_sets import create_empty_set
 from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
@@ -41,13 +41,13 @@ ROLLING = replicas.surge_is_kept, replicas.enough_stay_available, replicas.rollo
 PAUSE, RESUME = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
 
 
-def _script(rules: Sequence[Rule], *actions: Action, **spec: Any) -> Script:
+def _make_script(rules: Sequence[Rule], *actions: Action, **spec: Any) -> Script:
     controllers = with_events(DEPLOYMENT), replica_set(AS_RELEASED)
     setup = ACCOUNT, workload(DEPLOYMENTS, **spec)
     return Script(rules, setup, [*actions, Converge(1)], controllers, kubelets="a", disturbed=("replicasets", "pods"))
 
 
-def _limits(surge: int | str, unavailable: int | str) -> dict[str, Any]:
+def _make_strategy(surge: int | str, unavailable: int | str) -> dict[str, Any]:
     return {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
 
 
@@ -55,19 +55,19 @@ def rolling_update() -> Script:
     """Three pods get another image during a pause. The limits are percentages: one more may exist, and none be unavailable."""
     rules = *ROLLING, replicas.history_is_cleaned_up_safely, replicas.paused_rollouts_rest
     actions = together(PAUSE, new_image(DEPLOYMENTS, "app:2")), RESUME
-    return _script(rules, *actions, replicas=3, strategy=_limits("25%", "25%"), revisionHistoryLimit=0)
+    return _make_script(rules, *actions, replicas=3, strategy=_make_strategy("25%", "25%"), revisionHistoryLimit=0)
 
 
 def stuck_rollout() -> Script:
     """The new pods of a Deployment never become ready. It is scaled down meanwhile, passes its deadline, and is rolled back."""
     actions = new_image(DEPLOYMENTS, "unready"), scale(DEPLOYMENTS, 3), Wait(11), new_image(DEPLOYMENTS, "app")
-    return _script(ROLLING, *actions, replicas=4, strategy=_limits(1, 1), progressDeadlineSeconds=10)
+    return _make_script(ROLLING, *actions, replicas=4, strategy=_make_strategy(1, 1), progressDeadlineSeconds=10)
 
 
 def slow_rollout() -> Script:
     """Pods count only after minReadySeconds. No pod more may exist, and the percentage of unavailable ones is less than a pod."""
     actions = Converge(6), new_image(DEPLOYMENTS, "app:2"), Wait(20)
-    return _script(ROLLING, *actions, replicas=3, strategy=_limits(0, "10%"), minReadySeconds=5)
+    return _make_script(ROLLING, *actions, replicas=3, strategy=_make_strategy(0, "10%"), minReadySeconds=5)
 
 
 def recreation() -> Script:
@@ -78,7 +78,7 @@ def recreation() -> Script:
     update = new_image(DEPLOYMENTS, "app:2"), Wait(10), release, Converge(10)
     shrink = scale(DEPLOYMENTS, 1), Converge(2)
     roll_back = new_image(DEPLOYMENTS, "stays"), Wait(2)
-    return _script(rules, *update, *shrink, *roll_back, replicas=2, strategy={"type": "Recreate"}, template=slow)
+    return _make_script(rules, *update, *shrink, *roll_back, replicas=2, strategy={"type": "Recreate"}, template=slow)
 
 
 def _end_containers(history: History) -> None:
@@ -94,11 +94,11 @@ def obstructed_rollout() -> Script:
     At last it is rolled back, and finds the name taken by a restored ReplicaSet of its own that its informer has not observed.
     """
 
-    def taken(history: History) -> Send:
+    def occupy_name(history: History) -> Send:
         set_name = name(history.objects.all("replicasets")[0])
-        return together(delete(REPLICA_SETS, set_name), empty_set(set_name, "other", image="other"))
+        return together(delete(REPLICA_SETS, set_name), create_empty_set(set_name, "other", image="other"))
 
-    def restored(history: History) -> Send:
+    def restore_and_roll_back(history: History) -> Send:
         deleted = [write.value for write in history.writes if write.kind == "replicasets" and write.deletes]
         old = [*filter(controller, deleted)][-1]
         metadata = {field: old["metadata"][field] for field in ("labels", "annotations", "ownerReferences")}
@@ -106,7 +106,7 @@ def obstructed_rollout() -> Script:
         return together(again, new_image(DEPLOYMENTS, "app"))
 
     actions = (
-        Decide(taken),
+        Decide(occupy_name),
         scale(DEPLOYMENTS, 1),
         Converge(5),
         Fail("DELETE", "pods"),
@@ -116,11 +116,11 @@ def obstructed_rollout() -> Script:
         RESUME,
         Converge(60),
         Delay(["replicasets"]),
-        Decide(restored),
+        Decide(restore_and_roll_back),
         Wait(1),
     )
     rules = *ROLLING, replicas.history_is_cleaned_up_safely
-    return _script(rules, *actions, replicas=0, revisionHistoryLimit=0)
+    return _make_script(rules, *actions, replicas=0, revisionHistoryLimit=0)
 
 
 SCRIPTS = rolling_update, stuck_rollout, slow_rollout, recreation, obstructed_rollout

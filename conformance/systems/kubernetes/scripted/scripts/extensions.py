@@ -42,8 +42,8 @@ def _respond(call: Call) -> Result:
     request = call.review["request"]
     hook = urlsplit(call.url).path.strip("/")
     if hook == "convert":
-        values = [_converted(value, request["desiredAPIVersion"]) for value in request["objects"]]
-        return _review(call, {"result": {"status": "Success"}, "convertedObjects": values})
+        values = [_convert_widget(value, request["desiredAPIVersion"]) for value in request["objects"]]
+        return _make_review(call, {"result": {"status": "Success"}, "convertedObjects": values})
     if hook == "guard":
         return _guard(call, request["name"])
     value = request["object"]
@@ -52,52 +52,52 @@ def _respond(call: Call) -> Result:
         "tier": ("/metadata/labels", labels(value) | {"tier": "gold"}),
         "shorten": ("/spec", {"length": shorten_size(at(value, "spec", "length") or 0)}),
     }
-    return _review(call, _patching({"op": "add", "path": patches[hook][0], "value": patches[hook][1]}))
+    return _make_review(call, _allow_with_patch({"op": "add", "path": patches[hook][0], "value": patches[hook][1]}))
 
 
-def _converted(value: Object, version: str) -> Object:
+def _convert_widget(value: Object, version: str) -> Object:
     return value | {"apiVersion": version, "spec": {SIZE_FIELDS[version]: at(value, "spec", SIZE_FIELDS[value["apiVersion"]])}}
 
 
-def _patching(operation: Object) -> Object:
+def _allow_with_patch(operation: Object) -> Object:
     return {"allowed": True, "patchType": "JSONPatch", "patch": b64encode(json.dumps([operation]).encode()).decode()}
 
 
-def _review(call: Call, response: Object, **fields: object) -> Result:
+def _make_review(call: Call, response: Object, **fields: object) -> Result:
     review = call.review | {"response": {"uid": call.review["request"]["uid"]} | response} | fields
     return Result("responded", json.dumps(review), 200)
 
 
 def _guard(call: Call, object_name: str) -> Result:
-    allowed = _review(call, {"allowed": True})
+    allowed = _make_review(call, {"allowed": True})
     results = {
-        "denied": _review(call, {"allowed": False, "status": {"code": 200}}),
+        "denied": _make_review(call, {"allowed": False, "status": {"code": 200}}),
         "unreachable": Result("failed", "connection refused"),
         "status-500": allowed._replace(code=500),
         "no-json": allowed._replace(text="yes"),
         "no-response": allowed._replace(text=json.dumps(call.review)),
-        "other-uid": _review(call, {"allowed": True, "uid": "other"}),
-        "other-kind": _review(call, {"allowed": True}, kind="Other"),
-        "bad-patch": _review(call, _patching({"op": "remove", "path": "/absent"})),
+        "other-uid": _make_review(call, {"allowed": True, "uid": "other"}),
+        "other-kind": _make_review(call, {"allowed": True}, kind="Other"),
+        "bad-patch": _make_review(call, _allow_with_patch({"op": "remove", "path": "/absent"})),
     }
     return results.get(object_name, allowed)
 
 
-def _client(hook: str) -> Object:
+def _make_client_config(hook: str) -> Object:
     return {"url": f"https://webhooks.invalid/{hook}"}
 
 
-def _rule(resource: str, *operations: str, version: str = "*") -> Object:
+def _make_match_rule(resource: str, *operations: str, version: str = "*") -> Object:
     return {"apiGroups": ["*"], "apiVersions": [version], "resources": [resource], "operations": operations or ["*"]}
 
 
-def _webhook(sort: str, name: str, hook: str, rule: Object, **fields: Any) -> Send:
-    webhook = {"name": f"{hook}.{GROUP}", "clientConfig": _client(hook), "rules": [rule]} | fields
+def _create_webhook(sort: str, name: str, hook: str, rule: Object, **fields: Any) -> Send:
+    webhook = {"name": f"{hook}.{GROUP}", "clientConfig": _make_client_config(hook), "rules": [rule]} | fields
     webhook |= {"sideEffects": "None", "admissionReviewVersions": ["v1"]}
     return create(Resource(ADMISSION, f"{sort}webhookconfigurations"), name, webhooks=[webhook])
 
 
-def _definition(**spec: Any) -> Send:
+def _create_definition(**spec: Any) -> Send:
     def version(name: str, field: str) -> Object:
         sized = {"type": "object", "properties": {field: {"type": "integer", "maximum": 9}}}
         schema = {"openAPIV3Schema": {"type": "object", "properties": {"spec": sized, "status": sized}}}
@@ -108,14 +108,14 @@ def _definition(**spec: Any) -> Send:
     return create(DEFINITIONS, DEFINITION, spec=spec)
 
 
-def _widget(resource: Resource, name: str, metadata: Object | None = None, **spec: int) -> Send:
+def _create_widget(resource: Resource, name: str, metadata: Object | None = None, **spec: int) -> Send:
     version = resource.group_version.removeprefix("/apis/")
     return create(resource, name, apiVersion=version, kind="Widget", metadata=metadata or {}, spec=spec)
 
 
 def webhooks() -> Script:
     """Webhooks and a policy change ConfigMaps one after the other. Others deny Secrets and accounts, or fail in each way."""
-    writes = _rule("configmaps", "CREATE", "UPDATE")
+    writes = _make_match_rule("configmaps", "CREATE", "UPDATE")
     copy = 'Object{data: {"tier": object.metadata.?labels.?tier.orValue("none")}}'
     policy = {
         "matchConstraints": {"resourceRules": [writes]},
@@ -125,10 +125,15 @@ def webhooks() -> Script:
     chosen = {"matchLabels": WEB}
     setup = [
         *(create(SECRETS, "denied"), namespace("guarded", **WEB), create(SERVICE_ACCOUNTS, "denied", metadata={"labels": WEB})),
-        _webhook("mutating", "first", "mirror", writes, reinvocationPolicy="IfNeeded"),
-        *(_webhook("mutating", "second", "tier", writes), _webhook("mutating", "third", "guard", _rule("secrets"))),
-        _webhook("validating", "first", "guard", _rule("serviceaccounts"), objectSelector=chosen),
-        _webhook("validating", "second", "guard", _rule("configmaps"), namespaceSelector=chosen, failurePolicy="Ignore"),
+        _create_webhook("mutating", "first", "mirror", writes, reinvocationPolicy="IfNeeded"),
+        *(
+            _create_webhook("mutating", "second", "tier", writes),
+            _create_webhook("mutating", "third", "guard", _make_match_rule("secrets")),
+        ),
+        _create_webhook("validating", "first", "guard", _make_match_rule("serviceaccounts"), objectSelector=chosen),
+        _create_webhook(
+            "validating", "second", "guard", _make_match_rule("configmaps"), namespaceSelector=chosen, failurePolicy="Ignore"
+        ),
         create(Resource(ADMISSION, "mutatingadmissionpolicies"), "copy", spec=policy),
         create(Resource(ADMISSION, "mutatingadmissionpolicybindings"), "copy", spec={"policyName": "copy"}),
     ]
@@ -148,24 +153,27 @@ def webhooks() -> Script:
 
 def conversions() -> Script:
     """Custom objects are written and read in two versions, which a webhook converts. Then their definition is deleted."""
-    conversion = {"strategy": "Webhook", "webhook": {"clientConfig": _client("convert"), "conversionReviewVersions": ["v1"]}}
-    shorten = _webhook("mutating", "shorten", "shorten", _rule("widgets", "CREATE", "UPDATE", version="v2"))
+    conversion = {
+        "strategy": "Webhook",
+        "webhook": {"clientConfig": _make_client_config("convert"), "conversionReviewVersions": ["v1"]},
+    }
+    shorten = _create_webhook("mutating", "shorten", "shorten", _make_match_rule("widgets", "CREATE", "UPDATE", version="v2"))
     reads = [send("GET", resource, name) for resource in (V1, V2) for name in ("", "old")]
     actions = [
-        *(_widget(V1, "old", size=9), _widget(V2, "new", HOLD, length=3), *reads),
+        *(_create_widget(V1, "old", size=9), _create_widget(V2, "new", HOLD, length=3), *reads),
         *(patch(V2, "old", spec={"length": 2}), patch(V1, "new", spec={"size": 7}), patch(V2, "old", spec={"length": 8}), *reads),
         forbidden(
             patch(DEFINITIONS, DEFINITION, spec={"scope": "Cluster"}),
             patch(DEFINITIONS, DEFINITION, spec={"names": {"kind": "Other"}}),
         ),
-        forbidden(_widget(V1, "huge", size=20), _widget(V2, "huge", length=20)),
-        *(delete(DEFINITIONS, DEFINITION), forbidden(_widget(V1, "late", size=1))),
+        forbidden(_create_widget(V1, "huge", size=20), _create_widget(V2, "huge", length=20)),
+        *(delete(DEFINITIONS, DEFINITION), forbidden(_create_widget(V1, "late", size=1))),
         forbidden(patch(DEFINITIONS, DEFINITION, status={"storedVersions": ["v3"]})),
     ]
     rules = extensions.objects_are_converted, extensions.objects_are_served_converted, api.forbidden_requests_fail
     return Script(
         [*rules, extensions.definitions_outlive_their_objects],
-        [_definition(conversion=conversion), shorten],
+        [_create_definition(conversion=conversion), shorten],
         actions,
         webhooks=_respond,
     )
@@ -177,8 +185,8 @@ def statuses() -> Script:
     ready = {"minReadySeconds": 5}, {"observedGeneration": 1}
     # Each row has a resource, the creation of its object, a patch of the spec, and one of the status.
     kinds: list[tuple[Resource, Send, Object, Object]] = [
-        (DEFINITIONS, _definition(), {"names": {"shortNames": ["w"]}}, {"storedVersions": ["v1", "v2"]}),
-        (V1, _widget(V1, "web", size=1), {"size": 2}, {"size": 2}),
+        (DEFINITIONS, _create_definition(), {"names": {"shortNames": ["w"]}}, {"storedVersions": ["v1", "v2"]}),
+        (V1, _create_widget(V1, "web", size=1), {"size": 2}, {"size": 2}),
         (requests.NODES, node("web"), {"unschedulable": True}, {"phase": "Running"}),
         (requests.PODS, pod("web"), {"activeDeadlineSeconds": 5}, {"phase": "Running"}),
         (requests.PERSISTENT_VOLUMES, volume("web"), {"persistentVolumeReclaimPolicy": "Delete"}, {"phase": "Available"}),

@@ -85,11 +85,11 @@ def pod_guards() -> Script:
 def fixed_pods() -> Script:
     """Updates of pods loosen their gates, selectors, tolerations and deadlines, and bring terminated containers back."""
 
-    def requiring(*terms: list[str]) -> Object:
+    def require_labels(*terms: list[str]) -> Object:
         listed = [{"matchExpressions": [{"key": key, "operator": "Exists"} for key in keys]} for keys in terms]
         return {"affinity": {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": listed}}}}
 
-    def state(name: str, **container_state: Any) -> Send:
+    def report_state(name: str, **container_state: Any) -> Send:
         status = {"name": "app", "image": "app", "imageID": "", "ready": False, "restartCount": 0, "state": container_state}
         return patch(PODS, name, status={"containerStatuses": [status]})
 
@@ -98,23 +98,27 @@ def fixed_pods() -> Script:
         "nodeSelector": WEB,
         "activeDeadlineSeconds": 60,
         "tolerations": [{"key": "x", "operator": "Exists"}],
-    } | requiring(["a", "b"])
+    } | require_labels(["a", "b"])
     loosened: list[Object] = [
         *({"nodeSelector": changed} for changed in (None, {"app": "db"})),
-        *(requiring(["a"]), requiring(["a", "c"]), requiring(["a", "b"], ["c"]), {"affinity": None}),
+        *(require_labels(["a"]), require_labels(["a", "c"]), require_labels(["a", "b"], ["c"]), {"affinity": None}),
         *({"activeDeadlineSeconds": deadline} for deadline in (None, 61)),
         *({"schedulingGates": [*gates, {"name": "second"}]}, {"tolerations": None}, {"nodeName": "a"}),
         *({"serviceAccountName": "other"}, {"restartPolicy": "Never"}, {"schedulerName": "other"}),
     ]
     setup = [
         *(ACCOUNT, pod("gated", schedulingGates=gates, **given), pod("open", **given)),
-        *(pod("once", restartPolicy="Never"), state("once", terminated={"exitCode": 1})),
-        *(pod("until", restartPolicy="OnFailure"), state("until", terminated={"exitCode": 0})),
+        *(pod("once", restartPolicy="Never"), report_state("once", terminated={"exitCode": 1})),
+        *(pod("until", restartPolicy="OnFailure"), report_state("until", terminated={"exitCode": 0})),
     ]
     refused = [
         *(patch(PODS, "gated", spec=spec) for spec in loosened),
         *(patch(PODS, "open", spec=spec) for spec in ({"schedulingGates": gates}, {"nodeSelector": {"disk": "fast"}})),
-        *(state("once", running={}), state("until", running={}), patch(PODS, "open", status={"qosClass": "Guaranteed"})),
+        *(
+            report_state("once", running={}),
+            report_state("until", running={}),
+            patch(PODS, "open", status={"qosClass": "Guaranteed"}),
+        ),
     ]
     return Script(RULES, setup, [forbidden(*refused)])
 
@@ -160,7 +164,7 @@ def scoped_quotas() -> Script:
     return Script(RULES, setup, [forbidden(*refused)])
 
 
-def _token(history: History) -> str:
+def _find_last_token(history: History) -> str:
     """Return the token that was issued last."""
     return next(str(body["status"]["token"]) for body in reversed(history.responses) if body.get("kind") == "TokenRequest")
 
@@ -170,33 +174,38 @@ def credentials() -> Script:
     signing = Resource("/apis/certificates.k8s.io/v1", "certificatesigningrequests")
     read = send("GET", CONFIG_MAPS, "")
 
-    def using(token: str, **headers: str) -> Send:
+    def read_with_token(token: str, **headers: str) -> Send:
         return with_headers({"authorization": f"Bearer {token}"} | {f"impersonate-{key}": headers[key] for key in headers}, read)
 
-    def token(account: str, **spec: Any) -> Send:
+    def issue_token(account: str, **spec: Any) -> Send:
         return send("POST", SERVICE_ACCOUNTS, account, {"spec": spec}, "/token")
 
-    def refused(history: History) -> Send:
-        return forbidden(using(_token(history)))
+    def expect_refusal(history: History) -> Send:
+        return forbidden(read_with_token(_find_last_token(history)))
 
-    def revoked(issue: Send, revoke: Send, seconds: float = 11) -> list[Action]:
+    def use_and_revoke(issue: Send, revoke: Send, seconds: float = 11) -> list[Action]:
         """Use a token, revoke it, and expect a refusal after a wait. The server remembers an accepted token for 10 s."""
 
-        return [issue, Decide(lambda history: together(using(_token(history)), revoke)), Wait(seconds), Decide(refused)]
+        return [
+            issue,
+            Decide(lambda history: together(read_with_token(_find_last_token(history)), revoke)),
+            Wait(seconds),
+            Decide(expect_refusal),
+        ]
 
-    def abuses(history: History) -> Send:
-        valid = _token(history)
+    def misuse_token(history: History) -> Send:
+        valid = _find_last_token(history)
         others = {"user": "other"}, {"user": "system:serviceaccount:default:bot"}
         more = {"group": "system:masters"}, {"uid": "1"}, {"extra-scope": "all"}
         forged = valid[:-3] + valid[-3:][::-1].swapcase(), valid.rpartition(".")[0] + "."
         return forbidden(
-            *map(using, forged),
-            *(using(valid, **identity) for identity in others),
-            *(using(valid, user="dev", **identity) for identity in more),
+            *map(read_with_token, forged),
+            *(read_with_token(valid, **identity) for identity in others),
+            *(read_with_token(valid, user="dev", **identity) for identity in more),
         )
 
-    def bound(kind: str, name: str) -> Send:
-        return token("default", boundObjectRef={"apiVersion": "v1", "kind": kind, "name": name})
+    def issue_bound_token(kind: str, name: str) -> Send:
+        return issue_token("default", boundObjectRef={"apiVersion": "v1", "kind": kind, "name": name})
 
     def decide(subresource: str, **status: Any) -> Send:
         return send("PATCH", signing, "it", {"status": status}, subresource, "application/merge-patch+json")
@@ -229,15 +238,18 @@ def credentials() -> Script:
         pod("held", metadata=HOLD),
     ]
     actions = [
-        *(token("default"), Decide(abuses)),
-        *(token("default", audiences=["other"]), Decide(refused)),
-        *revoked(token("default", expirationSeconds=600), together(), 661),
-        *revoked(token("bot"), together(delete(SERVICE_ACCOUNTS, "bot"), create(SERVICE_ACCOUNTS, "bot"))),
-        *revoked(token("bot"), delete(SERVICE_ACCOUNTS, "bot")),
-        *revoked(token("held"), delete(SERVICE_ACCOUNTS, "held"), 61),
-        *revoked(bound("Pod", "it"), together(delete(PODS, "it"), pod("it"))),
-        *revoked(bound("Pod", "held"), delete(PODS, "held"), 61),
-        *(*revoked(bound("Secret", "it"), delete(SECRETS, "it")), *revoked(bound("Node", "it"), delete(NODES, "it"))),
+        *(issue_token("default"), Decide(misuse_token)),
+        *(issue_token("default", audiences=["other"]), Decide(expect_refusal)),
+        *use_and_revoke(issue_token("default", expirationSeconds=600), together(), 661),
+        *use_and_revoke(issue_token("bot"), together(delete(SERVICE_ACCOUNTS, "bot"), create(SERVICE_ACCOUNTS, "bot"))),
+        *use_and_revoke(issue_token("bot"), delete(SERVICE_ACCOUNTS, "bot")),
+        *use_and_revoke(issue_token("held"), delete(SERVICE_ACCOUNTS, "held"), 61),
+        *use_and_revoke(issue_bound_token("Pod", "it"), together(delete(PODS, "it"), pod("it"))),
+        *use_and_revoke(issue_bound_token("Pod", "held"), delete(PODS, "held"), 61),
+        *(
+            *use_and_revoke(issue_bound_token("Secret", "it"), delete(SECRETS, "it")),
+            *use_and_revoke(issue_bound_token("Node", "it"), delete(NODES, "it")),
+        ),
         forbidden(as_user("dev", decide("/approval", conditions=approved)), decide("/status", conditions=approved)),
         decide("/approval", conditions=approved),
         forbidden(as_user("dev", decide("/status", certificate=pem("CERTIFICATE")))),

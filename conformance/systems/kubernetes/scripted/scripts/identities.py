@@ -61,14 +61,18 @@ ORDER = identities.ordinals_start_in_order, identities.ordinals_end_in_order
 RELABELLED = patch(NODES, "b", metadata={"labels": {"agent": None}})
 
 
-def _stateful(**spec: Any) -> Send:
+def _create_stateful_set(**spec: Any) -> Send:
     claims = [{"metadata": {"name": "data"}, "spec": claim_spec()}]
     return workload(STATEFUL_SETS, serviceName="web", volumeClaimTemplates=claims, **spec)
 
 
 def stateful_set() -> Script:
     """A StatefulSet grows and shrinks while a pod is not ready. The claims of surplus pods are to be deleted."""
-    setup = ACCOUNT, _stateful(replicas=1, persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}), report("web-0")
+    setup = (
+        ACCOUNT,
+        _create_stateful_set(replicas=1, persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}),
+        report("web-0"),
+    )
     actions = [
         *(report("web-0", "False"), scale(STATEFUL_SETS, 3), report("web-0"), report("web-1"), report("web-2")),
         report("web-0", "False"),
@@ -86,7 +90,7 @@ def partition() -> Script:
     """A StatefulSet is updated down to its partition, first to an image that is never ready. A pod below it is deleted."""
     setup = (
         ACCOUNT,
-        _stateful(
+        _create_stateful_set(
             replicas=3, revisionHistoryLimit=0, updateStrategy={"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}
         ),
     )
@@ -108,13 +112,13 @@ def parallel_update() -> Script:
 def slow_ordinals() -> Script:
     """The pods of a StatefulSet count only after minReadySeconds. It is updated, then by a percentage, and then OnDelete."""
 
-    def updated(image: str, type_: str, rolling: object) -> Send:
+    def update(image: str, type_: str, rolling: object) -> Send:
         strategy = patch(STATEFUL_SETS, "web", spec={"updateStrategy": {"type": type_, "rollingUpdate": rolling}})
         return together(strategy, new_image(STATEFUL_SETS, image))
 
     actions = [
         *(workload(STATEFUL_SETS, replicas=3, minReadySeconds=5), Wait(16), new_image(STATEFUL_SETS, "app:2"), Wait(20)),
-        *(updated("app:3", "RollingUpdate", {"maxUnavailable": "50%"}), Wait(20), updated("app:4", "OnDelete", None), Wait(2)),
+        *(update("app:3", "RollingUpdate", {"maxUnavailable": "50%"}), Wait(20), update("app:4", "OnDelete", None), Wait(2)),
     ]
     return Script(ORDER, [ACCOUNT], actions, [controller(AS_RELEASED)], kubelets="a")
 
@@ -122,7 +126,7 @@ def slow_ordinals() -> Script:
 def stateful_claims() -> Script:
     """Pods of a StatefulSet are missing while their claims are about to go. One claim has a further owner."""
     policy = {"whenScaled": "Delete", "whenDeleted": "Delete"}
-    setup = ACCOUNT, _stateful(replicas=1, podManagementPolicy="Parallel", persistentVolumeClaimRetentionPolicy=policy)
+    setup = ACCOUNT, _create_stateful_set(replicas=1, podManagementPolicy="Parallel", persistentVolumeClaimRetentionPolicy=policy)
     shared = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")]}
     actions = [
         *(scale(STATEFUL_SETS, 2), patch(PERSISTENT_VOLUME_CLAIMS, "data-web-1", metadata=shared), scale(STATEFUL_SETS, 1)),
@@ -135,7 +139,12 @@ def stateful_claims() -> Script:
 def stale_claim() -> Script:
     """A StatefulSet that deletes the claims of surplus pods is scaled down, and up again before the pod is removed."""
     policy = {"whenScaled": "Delete"}
-    setup = ACCOUNT, _stateful(replicas=2, persistentVolumeClaimRetentionPolicy=policy), report("web-0"), report("web-1")
+    setup = (
+        ACCOUNT,
+        _create_stateful_set(replicas=2, persistentVolumeClaimRetentionPolicy=policy),
+        report("web-0"),
+        report("web-1"),
+    )
     actions = [
         scale(STATEFUL_SETS, 1),
         scale(STATEFUL_SETS, 2),
@@ -167,7 +176,7 @@ def unready_ordinals() -> Script:
 def revision_collision() -> Script:
     """The name that a StatefulSet wants for its revision is taken by the revision of another template."""
 
-    def taken(history: History) -> Send:
+    def occupy_name(history: History) -> Send:
         revision_name = name(history.objects.all("controllerrevisions")[0])
         other = create(
             CONTROLLER_REVISIONS, revision_name, metadata=BYSTANDER, revision=1, data={"spec": {"template": template("other")}}
@@ -175,11 +184,11 @@ def revision_collision() -> Script:
         return together(delete(CONTROLLER_REVISIONS, revision_name), other)
 
     setup = ACCOUNT, workload(STATEFUL_SETS, replicas=0)
-    actions = Decide(taken), scale(STATEFUL_SETS, 1), Converge(5)
+    actions = Decide(occupy_name), scale(STATEFUL_SETS, 1), Converge(5)
     return Script([*CONDUCT, identities.ordinals_keep_their_identity], setup, actions, [controller(AS_RELEASED)])
 
 
-def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **limits: int) -> Script:
+def _make_daemon_script(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **limits: int) -> Script:
     agents = {"agent": "yes"}
     nodes = [
         *(node(node_name, agents) for node_name in "abc"),
@@ -198,12 +207,12 @@ def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **li
 def daemon_set() -> Script:
     """A DaemonSet runs on three of five nodes. One is closed, an update gets stuck, and one node no longer suits it."""
     actions = taint("a", "NoSchedule", "x"), new_image(DAEMON_SETS, "unready"), Wait(2), RELABELLED
-    return _daemons(*actions, maxUnavailable=1)
+    return _make_daemon_script(*actions, maxUnavailable=1)
 
 
 def daemon_surge() -> Script:
     """A DaemonSet starts each new pod while the old one runs, first with an image that is never ready."""
-    return _daemons(
+    return _make_daemon_script(
         new_image(DAEMON_SETS, "unready"), new_image(DAEMON_SETS, "app:2"), Wait(5), ready_s=4, maxUnavailable=0, maxSurge=1
     )
 
@@ -211,7 +220,7 @@ def daemon_surge() -> Script:
 def slow_daemons() -> Script:
     """A DaemonSet with minReadySeconds is updated while one of its pods is new. Then a node is tainted, and one relabelled."""
     actions = remove(nth_pod(0)), new_image(DAEMON_SETS, "app:2"), Wait(20), taint("a", "NoExecute", "x"), RELABELLED, Converge(2)
-    return _daemons(
+    return _make_daemon_script(
         *actions, more=(identities.daemons_are_where_they_belong, identities.used_revisions_stay), ready_s=4, maxUnavailable=1
     )
 

@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.walks import IS_DELETED, some_pod, status, walk
+from kubeproof.conformance.systems.kubernetes.scripted.walks import IS_DELETED, act_on_some_pod, report_pod_status, walk
 from kubeproof.impl.client.requests import CRON_JOBS, JOBS, PODS
 from kubeproof.impl.controllers.cron_job import cron_job as cron_controller
 from kubeproof.impl.controllers.events import with_events
@@ -45,7 +45,7 @@ from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 
 JOB = BATCHING_JOB._replace(batching_s=lambda _change: 0)
 """The Job controller without its second of batching. It reacts to each action, as the real one may by chance of timing."""
-COUNTS = (
+COUNTING_RULES = (
     jobs.parallelism_is_kept,
     jobs.completions_not_exceeded,
     jobs.jobs_end_as_counted,
@@ -53,46 +53,48 @@ COUNTS = (
     jobs.jobs_count_each_pod_once,
     jobs.jobs_end,
 )
-DECISIONS = (
-    *(what_is_foreign_stays, workloads_keep_to_their_pods, *COUNTS[:-1]),
+DECISION_RULES = (
+    *(what_is_foreign_stays, workloads_keep_to_their_pods, *COUNTING_RULES[:-1]),
     *(jobs.decided_jobs_start_nothing, jobs.running_pods_of_jobs_stay),
 )
-SCHEDULES = jobs.schedules_are_kept, jobs.running_jobs_stay
+SCHEDULE_RULES = jobs.schedules_are_kept, jobs.running_jobs_stay
 
 
-def _job(image: str = "done", name: str = "web", **spec: Any) -> Send:
+def _create_job(image: str = "done", name: str = "web", **spec: Any) -> Send:
     return create(JOBS, name, spec={"template": template(image, restartPolicy="Never")} | spec)
 
 
-def _oldest_active(objects: Objects) -> str:
+def _find_oldest_active(objects: Objects) -> str:
     return next((fields.name(pod) for pod in objects.all("pods") if fields.is_active(pod)), "absent")
 
 
-SUCCEEDS, FAILS = (report(_oldest_active, "False", phase) for phase in ("Succeeded", "Failed"))
+SUCCEEDS, FAILS = (report(_find_oldest_active, "False", phase) for phase in ("Succeeded", "Failed"))
 
 
 def job() -> Script:
     """A Job needs three successes, two at a time. One pod fails, and one is removed as soon as it has succeeded."""
     actions = together(SUCCEEDS, remove(nth_pod(0))), FAILS, Wait(11), SUCCEEDS, SUCCEEDS, Converge(1)
-    setup = ACCOUNT, _job(completions=3, parallelism=2)
-    return Script([*COUNTS, jobs.backoff_limit_is_kept], setup, actions, [with_events(JOB)], disturbed=("pods", "jobs/status"))
+    setup = ACCOUNT, _create_job(completions=3, parallelism=2)
+    return Script(
+        [*COUNTING_RULES, jobs.backoff_limit_is_kept], setup, actions, [with_events(JOB)], disturbed=("pods", "jobs/status")
+    )
 
 
 def failing_job() -> Script:
     """All pods of a Job fail. Its time to live after the end is extended at the last moment."""
-    failing = _job("fails", completions=2, backoffLimit=1, ttlSecondsAfterFinished=20)
+    failing = _create_job("fails", completions=2, backoffLimit=1, ttlSecondsAfterFinished=20)
     actions = failing, Wait(25), patch(JOBS, "web", spec={"ttlSecondsAfterFinished": 30}), Wait(10), Converge(60)
-    rules = *COUNTS[:-1], jobs.backoff_limit_is_kept, jobs.jobs_stay_until_they_expire
+    rules = *COUNTING_RULES[:-1], jobs.backoff_limit_is_kept, jobs.jobs_stay_until_they_expire
     return Script(rules, [ACCOUNT], actions, [JOB, TTL_AFTER_FINISHED], kubelets="a", disturbed=["jobs"])
 
 
 def indexed_job() -> Script:
     """One index of an indexed Job fails until it is given up, while the others succeed."""
     policy = {"rules": [{"action": "Count", "onExitCodes": {"operator": "In", "values": [1]}}]}
-    indexed = _job(
+    indexed = _create_job(
         "fails-1", completions=3, parallelism=2, completionMode="Indexed", backoffLimitPerIndex=1, podFailurePolicy=policy
     )
-    rules = *COUNTS, jobs.backoff_limit_is_kept
+    rules = *COUNTING_RULES, jobs.backoff_limit_is_kept
     return Script(rules, [ACCOUNT], [indexed, Wait(2), Converge(30)], [JOB], kubelets="a", disturbed=["pods"])
 
 
@@ -101,15 +103,15 @@ def suspended_job() -> Script:
     spec: dict[str, Any] = {"completions": 4, "parallelism": 3, "podReplacementPolicy": "Failed", "activeDeadlineSeconds": 60}
     changes = [patch(JOBS, "web", spec=change) for change in ({"parallelism": 1}, {"suspend": True}, {"suspend": False})]
     actions = delete(PODS, nth_pod(0)), *changes, Converge(120)
-    return Script(COUNTS, [ACCOUNT, _job("app", **spec)], actions, [JOB], kubelets="a", disturbed=["jobs"])
+    return Script(COUNTING_RULES, [ACCOUNT, _create_job("app", **spec)], actions, [JOB], kubelets="a", disturbed=["jobs"])
 
 
 def work_queue() -> Script:
     """A Job without completions starts no pod after the first success. Another succeeds as soon as one index has."""
     policy = {"rules": [{"succeededIndexes": "0"}]}
-    leader = _job("done", "leader", completions=2, parallelism=1, completionMode="Indexed", successPolicy=policy)
+    leader = _create_job("done", "leader", completions=2, parallelism=1, completionMode="Indexed", successPolicy=policy)
     actions = SUCCEEDS, SUCCEEDS, leader, SUCCEEDS, Converge(1)
-    return Script(COUNTS, [ACCOUNT, _job(parallelism=2)], actions, [JOB], disturbed=["pods"])
+    return Script(COUNTING_RULES, [ACCOUNT, _create_job(parallelism=2)], actions, [JOB], disturbed=["pods"])
 
 
 def job_policies() -> Script:
@@ -122,14 +124,14 @@ def job_policies() -> Script:
 
     indexed: dict[str, Any] = {"completions": 4, "parallelism": 1, "completionMode": "Indexed"}
     started = together(
-        _job("fails", "counted", backoffLimit=1, podFailurePolicy=policy(("FailJob", "NotIn", 1), ("FailJob", "In", 2))),
-        _job("fails", "fatal", podFailurePolicy=policy(("FailJob", "NotIn", 2), ("Ignore", "In", 1))),
-        _job("fails", "ignored", backoffLimit=0, activeDeadlineSeconds=20, podFailurePolicy=policy(("Ignore", "In", 1))),
-        _job("fails", "hopeless", backoffLimitPerIndex=0, maxFailedIndexes=1, **indexed),
-        _job("fails-1", "partial", backoffLimitPerIndex=2, podFailurePolicy=policy(("FailIndex", "In", 1)), **indexed),
-        _job("done", "enough", successPolicy={"rules": [{"succeededIndexes": "0,2,3", "succeededCount": 2}]}, **indexed),
+        _create_job("fails", "counted", backoffLimit=1, podFailurePolicy=policy(("FailJob", "NotIn", 1), ("FailJob", "In", 2))),
+        _create_job("fails", "fatal", podFailurePolicy=policy(("FailJob", "NotIn", 2), ("Ignore", "In", 1))),
+        _create_job("fails", "ignored", backoffLimit=0, activeDeadlineSeconds=20, podFailurePolicy=policy(("Ignore", "In", 1))),
+        _create_job("fails", "hopeless", backoffLimitPerIndex=0, maxFailedIndexes=1, **indexed),
+        _create_job("fails-1", "partial", backoffLimitPerIndex=2, podFailurePolicy=policy(("FailIndex", "In", 1)), **indexed),
+        _create_job("done", "enough", successPolicy={"rules": [{"succeededIndexes": "0,2,3", "succeededCount": 2}]}, **indexed),
     )
-    return Script([*COUNTS, jobs.decided_jobs_start_nothing], [ACCOUNT], [started, Converge(40)], [JOB], kubelets="a")
+    return Script([*COUNTING_RULES, jobs.decided_jobs_start_nothing], [ACCOUNT], [started, Converge(40)], [JOB], kubelets="a")
 
 
 def late_cron_job() -> Script:
@@ -137,9 +139,9 @@ def late_cron_job() -> Script:
     failing = {"spec": {"template": template("fails", restartPolicy="Never"), "backoffLimit": 0}}
     spec = {"schedule": "* * * * *", "suspend": True, "startingDeadlineSeconds": 50, "concurrencyPolicy": "Replace"}
     spec |= {"failedJobsHistoryLimit": 2, "successfulJobsHistoryLimit": 0, "jobTemplate": failing}
-    setup = ACCOUNT, create(CRON_JOBS, "web", spec=spec), _job("app", f"web-{START // 60 + 3:.0f}")
+    setup = ACCOUNT, create(CRON_JOBS, "web", spec=spec), _create_job("app", f"web-{START // 60 + 3:.0f}")
     actions = Wait(115), patch(CRON_JOBS, "web", spec={"suspend": False}), Wait(195)
-    return Script(SCHEDULES, setup, actions, [cron_controller(OPTIONS.time_zones), JOB], kubelets="a")
+    return Script(SCHEDULE_RULES, setup, actions, [cron_controller(OPTIONS.time_zones), JOB], kubelets="a")
 
 
 def cron_job() -> Script:
@@ -156,7 +158,9 @@ def cron_job() -> Script:
         *(Wait(120), patch(CRON_JOBS, "web", spec={"suspend": True}), Wait(60), Wait(60)),
     ]
     controllers = cron_controller(OPTIONS.time_zones), JOB
-    return Script(SCHEDULES, [ACCOUNT, create(CRON_JOBS, "web", spec=spec)], actions, controllers, disturbed=("jobs", "cronjobs"))
+    return Script(
+        SCHEDULE_RULES, [ACCOUNT, create(CRON_JOBS, "web", spec=spec)], actions, controllers, disturbed=("jobs", "cronjobs")
+    )
 
 
 def _exit(pod: Object, history: History, random: Random) -> Send:
@@ -164,7 +168,7 @@ def _exit(pod: Object, history: History, random: Random) -> Send:
     codes = zip(("app", "helper"), random.choice(((1, 0), (1, 0), (2, 0), (3, 0), (0, 3), (1, 4))), strict=True)
     ended = [{"name": name, "state": {"terminated": {"exitCode": code}}} for name, code in codes]
     conditions = [{"type": "DisruptionTarget", "status": random.choice(("True", "False", "False"))}]
-    return status(pod, history, "False", "Failed", containerStatuses=ended, conditions=conditions)
+    return report_pod_status(pod, history, "False", "Failed", containerStatuses=ended, conditions=conditions)
 
 
 def job_walk() -> Script:
@@ -187,33 +191,33 @@ def job_walk() -> Script:
         },
         {"completions": 6, "activeDeadlineSeconds": 90, "podReplacementPolicy": "Failed"},
     ]
-    succeeds = some_pod(
-        lambda pod, history, _: status(pod, history, "False", "Failed" if fields.is_deleted(pod) else "Succeeded")
+    succeeds = act_on_some_pod(
+        lambda pod, history, _: report_pod_status(pod, history, "False", "Failed" if fields.is_deleted(pod) else "Succeeded")
     )
     changes = *[{"parallelism": count, "suspend": False} for count in (1, 2, 3, 3)], {"suspend": True}
 
-    def changed(history: History, random: Random) -> Send:
+    def change_job(history: History, random: Random) -> Send:
         job = history.objects.get("jobs", "web")
         if fields.has(job, "SuccessCriteriaMet") or fields.has(job, "FailureTarget"):
             return together()
         return patch(JOBS, "web", spec=random.choice(changes))
 
-    def cleared(history: History) -> Send:
+    def remove_all_pods(history: History) -> Send:
         return together(*[remove(fields.name(pod)) for pod in history.objects.all("pods")])
 
     faults = None, Fail("PATCH", "pods"), None, Fail("PUT", "jobs/status"), None, Delay(["jobs"])
-    moves = succeeds, succeeds, some_pod(_exit), some_pod(_exit), IS_DELETED, changed
+    moves = succeeds, succeeds, act_on_some_pod(_exit), act_on_some_pod(_exit), IS_DELETED, change_job
     rounds = [*walk(6 * len(specs), moves, faults, pause_s=30)]
     actions = list[Action]()
     for number, spec in enumerate(specs):
         share = len(rounds) // len(specs)
         actions += [
-            _job(parallelism=3, **spec),
+            _create_job(parallelism=3, **spec),
             *rounds[number * share :][:share],
             delete(JOBS, "web", propagationPolicy="Background"),
-            Decide(cleared),
+            Decide(remove_all_pods),
         ]
-    return Script(DECISIONS, [ACCOUNT], actions, [JOB])
+    return Script(DECISION_RULES, [ACCOUNT], actions, [JOB])
 
 
 def uncounted_pods() -> Script:
@@ -222,7 +226,7 @@ def uncounted_pods() -> Script:
     def ends(phase: str, disrupted: str = "False", **codes: int) -> Send:
         ended = [{"name": name, "state": {"terminated": {"exitCode": code}}} for name, code in codes.items()]
         conditions = [{"type": "DisruptionTarget", "status": disrupted}]
-        return patch(PODS, _oldest_active, status={"phase": phase, "containerStatuses": ended, "conditions": conditions})
+        return patch(PODS, _find_oldest_active, status={"phase": phase, "containerStatuses": ended, "conditions": conditions})
 
     policy = [
         {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
@@ -232,15 +236,26 @@ def uncounted_pods() -> Script:
     suspend = patch(JOBS, "paused", spec={"suspend": True})
     resume = patch(JOBS, "paused", spec={"suspend": False})
     actions = [
-        *(_job(completions=3, parallelism=2, backoffLimit=2, podFailurePolicy={"rules": policy}), stuck, SUCCEEDS, SUCCEEDS),
+        *(
+            _create_job(completions=3, parallelism=2, backoffLimit=2, podFailurePolicy={"rules": policy}),
+            stuck,
+            SUCCEEDS,
+            SUCCEEDS,
+        ),
         *(Converge(1), ends("Failed", "True", app=2), Converge(30), stuck, ends("Failed", app=0, helper=2), Wait(60)),
         *(ends("Failed", app=1), Wait(60), ends("Failed", app=1), Wait(120), Converge(1), remove(nth_pod(-1))),
-        *(_job(name="paused", activeDeadlineSeconds=30, backoffLimit=0), Wait(20), Fail("PUT", "jobs/status"), suspend, Wait(20)),
+        *(
+            _create_job(name="paused", activeDeadlineSeconds=30, backoffLimit=0),
+            Wait(20),
+            Fail("PUT", "jobs/status"),
+            suspend,
+            Wait(20),
+        ),
         *(Converge(60), report(nth_pod(-1), "False", "Failed"), resume, Converge(20), Converge(20)),
     ]
-    indexed = _job(name="indexed", completions=3, parallelism=2, completionMode="Indexed", podReplacementPolicy="Failed")
-    actions += [indexed, delete(PODS, _oldest_active), SUCCEEDS, Converge(1)]
-    return Script(DECISIONS, [ACCOUNT], actions, [JOB])
+    indexed = _create_job(name="indexed", completions=3, parallelism=2, completionMode="Indexed", podReplacementPolicy="Failed")
+    actions += [indexed, delete(PODS, _find_oldest_active), SUCCEEDS, Converge(1)]
+    return Script(DECISION_RULES, [ACCOUNT], actions, [JOB])
 
 
 def unseen_cron_jobs() -> Script:
@@ -254,22 +269,22 @@ def unseen_cron_jobs() -> Script:
         *(Fail("PUT", "cronjobs/status"), Wait(61), Converge(30), Wait(60), Delay(["jobs"]), SUCCEEDS, Converge(10), SUCCEEDS),
         *(Converge(1), Delay(["jobs"]), Fail("POST", "jobs"), Wait(20), Converge(20), Fail("GET", "jobs"), Wait(60), Converge(1)),
     ]
-    rules = what_is_foreign_stays, *SCHEDULES, jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
+    rules = what_is_foreign_stays, *SCHEDULE_RULES, jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
     setup = ACCOUNT, other, create(CRON_JOBS, "web", spec=spec)
     fixed = Script(rules, setup, actions, [cron_controller(OPTIONS.time_zones, Fixes(adopts_existing_jobs=True)), JOB])
     hazards = jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
     return fixed.as_released(hazards, controllers=[cron_controller(OPTIONS.time_zones), JOB])
 
 
-def _about_the_store(rule: Rule) -> Rule:
+def _forbid_stale_cache(rule: Rule) -> Rule:
     """Return a rule that accepts only what the stored objects justify, not what a stale cache does."""
     return rule._replace(holds=lambda write, history: rule.holds(write, replace(history, observed=history.count - 1)))
 
 
 def stale_job() -> Script:
     """One of the two pods of a Job succeeds, and the controller observes the removal of its finalizer before the new count."""
-    rules = [_about_the_store(jobs.completions_not_exceeded)]
-    actions = _job(completions=2, parallelism=2), Converge(1), Delay(["jobs"]), SUCCEEDS, Wait(2), Converge(1)
+    rules = [_forbid_stale_cache(jobs.completions_not_exceeded)]
+    actions = _create_job(completions=2, parallelism=2), Converge(1), Delay(["jobs"]), SUCCEEDS, Wait(2), Converge(1)
     fixed = Script([what_is_foreign_stays, *rules], [ACCOUNT], actions, [Fixes(awaits_own_writes=True).apply(JOB)])
     return fixed.as_released(rules, controllers=[JOB])
 
@@ -277,11 +292,11 @@ def stale_job() -> Script:
 def expiring_jobs() -> Script:
     """Just before they expire, Jobs get longer to live or are replaced. The controller observes that late."""
     names = "longer", "lasting", "replaced", "expired"
-    setup = ACCOUNT, *[_job(name=name, ttlSecondsAfterFinished=10) for name in names], *[SUCCEEDS] * len(names)
+    setup = ACCOUNT, *[_create_job(name=name, ttlSecondsAfterFinished=10) for name in names], *[SUCCEEDS] * len(names)
     changes = together(
         patch(JOBS, "longer", spec={"ttlSecondsAfterFinished": 20}),
         patch(JOBS, "lasting", spec={"ttlSecondsAfterFinished": None}),
-        *(delete(JOBS, "replaced", propagationPolicy="Background"), _job(name="replaced", ttlSecondsAfterFinished=0)),
+        *(delete(JOBS, "replaced", propagationPolicy="Background"), _create_job(name="replaced", ttlSecondsAfterFinished=0)),
     )
     actions = Wait(8), Delay(["jobs"]), changes, Wait(5), Converge(20)
     return Script([what_is_foreign_stays, jobs.jobs_stay_until_they_expire], setup, actions, [JOB, TTL_AFTER_FINISHED])

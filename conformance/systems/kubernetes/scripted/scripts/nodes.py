@@ -40,12 +40,12 @@ from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.pod_garbage_collector import pod_garbage_collector
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 
-FAILURES = nodes.only_silent_nodes_are_unknown, nodes.only_failed_nodes_are_tainted
-EVICTIONS = nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted, nodes.pods_end_first
-STRANDED = nodes.only_stranded_pods_are_collected, nodes.deleted_nodes_may_return
+FAILURE_RULES = nodes.only_silent_nodes_are_unknown, nodes.only_failed_nodes_are_tainted
+EVICTION_RULES = nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted, nodes.pods_end_first
+STRANDED_POD_RULES = nodes.only_stranded_pods_are_collected, nodes.deleted_nodes_may_return
 
 
-def _connection(names: str, *, is_cut_off: bool) -> Change:
+def _set_connection(names: str, *, is_cut_off: bool) -> Change:
     """Return the change that cuts off or reconnects kubelets. Each letter of `names` is a node."""
 
     def apply(history: History) -> None:
@@ -58,10 +58,10 @@ def _connection(names: str, *, is_cut_off: bool) -> Change:
 def silent_nodes() -> Script:
     """Two of three nodes become unreachable, and then the last one, too. Then they come back."""
     actions = [
-        *(_connection("ab", is_cut_off=True), Wait(30), Converge(50)),
-        *(_connection("c", is_cut_off=True), Wait(70), _connection("abc", is_cut_off=False), Converge(20)),
+        *(_set_connection("ab", is_cut_off=True), Wait(30), Converge(50)),
+        *(_set_connection("c", is_cut_off=True), Wait(70), _set_connection("abc", is_cut_off=False), Converge(20)),
     ]
-    rules = *FAILURES, nodes.evictions_are_slow, nodes.taints_follow_readiness
+    rules = *FAILURE_RULES, nodes.evictions_are_slow, nodes.taints_follow_readiness
     controllers = node_lifecycle(OPTIONS, AS_RELEASED), NODE_CONDITIONS
     setup = ACCOUNT, pod("web", nodeName="a")
     return Script(rules, setup, actions, controllers, kubelets="abc", has_heartbeats=True, disturbed=["leases"])
@@ -72,9 +72,9 @@ def late_heartbeats() -> Script:
     actions = (
         Wait(55),
         Wait(5),
-        _connection("a", is_cut_off=True),
+        _set_connection("a", is_cut_off=True),
         Converge(20),
-        _connection("b", is_cut_off=True),
+        _set_connection("b", is_cut_off=True),
         Wait(40),
         Converge(55),
     )
@@ -98,43 +98,50 @@ def zones() -> Script:
     ]
     # No kubelet renews a Lease, so the nodes that have reported once get all the time that the script takes.
     options = OPTIONS._replace(node_monitor_grace_period=1000, large_cluster_size_threshold=nodes.LARGE)
-    rules = *FAILURES, nodes.zones_limit_evictions, nodes.foreign_taints_stay
+    rules = *FAILURE_RULES, nodes.zones_limit_evictions, nodes.foreign_taints_stay
     return Script(rules, setup, actions, [node_lifecycle(options, AS_RELEASED)])
 
 
 def taints() -> Script:
     """Pods tolerate a taint for ever, for a while, or not at all. It is taken back, and set again. One node has two."""
 
-    def tolerant(name: str, **toleration: object) -> Send:
+    def create_tolerant_pod(name: str, **toleration: object) -> Send:
         return pod(name, nodeName="a", tolerations=[{"key": "x", "effect": "NoExecute", "value": "1"} | toleration])
 
-    def tainted(node: str, *effects: str) -> Send:
+    def set_taints(node: str, *effects: str) -> Send:
         return patch(NODES, node, spec={"taints": [{"key": "x", "value": "1", "effect": effect} for effect in effects]})
 
     both = {"x": 99, "y": 5}
     twice = taint("c", "NoExecute", *both)
-    setup = [ACCOUNT, node("a"), node("b"), pod("elsewhere", nodeName="b"), tolerant("other", value="2"), tolerant("lasting")]
-    setup += [tolerant("patient", tolerationSeconds=20), tolerant("any", operator="Exists", value=None)]
+    setup = [
+        ACCOUNT,
+        node("a"),
+        node("b"),
+        pod("elsewhere", nodeName="b"),
+        create_tolerant_pod("other", value="2"),
+        create_tolerant_pod("lasting"),
+    ]
+    setup += [create_tolerant_pod("patient", tolerationSeconds=20), create_tolerant_pod("any", operator="Exists", value=None)]
     limited = [
         {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds} for key, seconds in both.items()
     ]
     setup += [node("c"), pod("torn", nodeName="c", tolerations=limited)]
     actions = [
-        together(tainted("a", "NoExecute"), tainted("b", "NoSchedule"), twice),
+        together(set_taints("a", "NoExecute"), set_taints("b", "NoSchedule"), twice),
         Converge(15),
-        tainted("a"),
+        set_taints("a"),
         Wait(10),
         Converge(),
-        *(tainted("a", "NoExecute"), Converge(25)),
+        *(set_taints("a", "NoExecute"), Converge(25)),
     ]
-    fixed = Script(EVICTIONS, setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
+    fixed = Script(EVICTION_RULES, setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
     return fixed.as_released([nodes.evicted_for_a_taint], controllers=[taint_eviction(AS_RELEASED)])
 
 
 def outage() -> Script:
     """One node becomes unreachable, and loses its pod. Then both others do, for longer than a pod tolerates."""
     setup = ACCOUNT, pod("web", nodeName="a"), pod("db", nodeName="c")
-    actions = _connection("c", is_cut_off=True), Wait(360), _connection("ab", is_cut_off=True), Wait(360)
+    actions = _set_connection("c", is_cut_off=True), Wait(360), _set_connection("ab", is_cut_off=True), Wait(360)
     rules = [nodes.outage_evicts_nobody]
     controllers = node_lifecycle(OPTIONS, Bugs()), taint_eviction(Bugs())
     fixed = Script(rules, setup, actions, controllers, kubelets="abc", has_heartbeats=True)
@@ -156,7 +163,7 @@ def stranded_pods() -> Script:
         *(report_node("dead", "Unknown"), Wait(20), patch(NODES, "dead", spec=out), Converge(20)),
         *(together(node("new"), pod("new", nodeName="new"), delete(NODES, "gone")), Wait(65), Converge(65)),
     ]
-    return Script(STRANDED, setup, actions, [pod_garbage_collector(OPTIONS)], disturbed=["nodes"])
+    return Script(STRANDED_POD_RULES, setup, actions, [pod_garbage_collector(OPTIONS)], disturbed=["nodes"])
 
 
 def ended_pods() -> Script:
@@ -198,25 +205,30 @@ def condition_walk() -> Script:
 def unseen_nodes() -> Script:
     """The controllers observe late that a taint is gone, that nodes exist, and that a pod is replaced. Reads fail meanwhile."""
 
-    def tolerant(name: str, **toleration: object) -> Send:
+    def create_tolerant_pod(name: str, **toleration: object) -> Send:
         return pod(name, nodeName="a", tolerations=[{"key": "x", "operator": "Exists", "effect": "NoExecute"} | toleration])
 
-    setup = [ACCOUNT, node("a"), tolerant("patient", tolerationSeconds=20), tolerant("replaced", tolerationSeconds=10)]
+    setup = [
+        ACCOUNT,
+        node("a"),
+        create_tolerant_pod("patient", tolerationSeconds=20),
+        create_tolerant_pod("replaced", tolerationSeconds=10),
+    ]
     setup += [
-        tolerant("other-key", key="y"),
-        tolerant("other-effect", effect="NoSchedule"),
-        tolerant("all", key=None, effect=None),
+        create_tolerant_pod("other-key", key="y"),
+        create_tolerant_pod("other-effect", effect="NoSchedule"),
+        create_tolerant_pod("all", key=None, effect=None),
     ]
     setup += [node("silent"), pod("leaving", nodeName="silent"), delete(PODS, "leaving")]
     actions = [
         *(report_node("silent", "Unknown"), taint("silent", "NoExecute", "node.kubernetes.io/unreachable")),
         *(taint("a", "NoExecute", "x"), Converge(1)),
-        *(Delay(["pods"]), remove("replaced"), tolerant("replaced"), Wait(11), Converge(1)),
+        *(Delay(["pods"]), remove("replaced"), create_tolerant_pod("replaced"), Wait(11), Converge(1)),
         *(Delay(["nodes"]), taint("a", "NoExecute")),
         *(node("new"), pod("new", nodeName="new"), pod("lost", nodeName="lost"), Wait(65)),
         *(Fail("GET", "nodes"), Wait(25), Converge(30)),
     ]
-    rules = what_is_foreign_stays, *EVICTIONS, nodes.only_stranded_pods_are_collected
+    rules = what_is_foreign_stays, *EVICTION_RULES, nodes.only_stranded_pods_are_collected
     collector = pod_garbage_collector(OPTIONS)
     fixed = Script(rules, setup, actions, [taint_eviction(Bugs(), Fixes(deletes_with_uid=True)), collector])
     return fixed.as_released([nodes.evicted_for_a_taint], controllers=[taint_eviction(AS_RELEASED), collector])
@@ -241,7 +253,7 @@ def reporting_nodes() -> Script:
     ]
     rules = (
         *CONDUCT,
-        *FAILURES,
+        *FAILURE_RULES,
         nodes.evictions_are_slow,
         nodes.taints_follow_readiness,
         nodes.only_pods_of_failed_nodes_are_unready,

@@ -81,12 +81,16 @@ from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.tokens import tokens
 
-COLLECTED = ownership.owned_objects_stay, ownership.references_stay, ownership.garbage_is_collected
-EMPTIED = ownership.only_deleted_namespaces_are_emptied, ownership.pods_leave_namespaces_first, ownership.namespaces_end_empty
+COLLECTOR_RULES = ownership.owned_objects_stay, ownership.references_stay, ownership.garbage_is_collected
+NAMESPACE_RULES = (
+    ownership.only_deleted_namespaces_are_emptied,
+    ownership.pods_leave_namespaces_first,
+    ownership.namespaces_end_empty,
+)
 GADGETS = Resource("/apis/example.org/v1", "gadgets")
 
 
-def definition(kind: str) -> Send:
+def define_custom_kind(kind: str) -> Send:
     """Return the creation of a custom kind that is established."""
     names = {"plural": f"{kind.lower()}s", "kind": kind}
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
@@ -96,11 +100,11 @@ def definition(kind: str) -> Send:
     return together(create(DEFINITIONS, name, spec=spec), patch(DEFINITIONS, name, status=status))
 
 
-def _owners(*secrets: str, blocks: bool = False) -> Object:
+def _make_owner_references(*secrets: str, blocks: bool = False) -> Object:
     return {"ownerReferences": [owner(SECRETS, "Secret", name, blockOwnerDeletion=blocks) for name in secrets]}
 
 
-def _collecting(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
+def _make_collector_script(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
     collector = garbage_collector(AS_RELEASED)
     watches = tuple([watched for watched in collector.watches if watched.resource in (SECRETS, CONFIG_MAPS, DEFINITIONS)])
     return Script(rules, setup, [*actions, Converge(1)], [collector._replace(watches=watches)])
@@ -108,15 +112,15 @@ def _collecting(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action
 
 def two_owners() -> Script:
     """An object loses its two owners one after the other. Another gets a new owner just as its only one is deleted."""
-    setup = *(create(SECRETS, name) for name in "abc"), create(CONFIG_MAPS, "shared", metadata=_owners("a", "b"))
-    return _collecting(
-        COLLECTED,
-        [*setup, create(CONFIG_MAPS, "moved", metadata=_owners("c"))],
+    setup = *(create(SECRETS, name) for name in "abc"), create(CONFIG_MAPS, "shared", metadata=_make_owner_references("a", "b"))
+    return _make_collector_script(
+        COLLECTOR_RULES,
+        [*setup, create(CONFIG_MAPS, "moved", metadata=_make_owner_references("c"))],
         delete(SECRETS, "a"),
         together(delete(SECRETS, "b"), create(SECRETS, "b")),
-        together(create(SECRETS, "new"), create(CONFIG_MAPS, "young", metadata=_owners("new"))),
+        together(create(SECRETS, "new"), create(CONFIG_MAPS, "young", metadata=_make_owner_references("new"))),
         delete(SECRETS, "c"),
-        racing(patch(CONFIG_MAPS, "moved", metadata=_owners("new"))),
+        racing(patch(CONFIG_MAPS, "moved", metadata=_make_owner_references("new"))),
     )
 
 
@@ -124,13 +128,13 @@ def propagation() -> Script:
     """One owner orphans its dependents. Another is deleted in the foreground, and waits for a dependent with a finalizer."""
     setup = [
         *(create(SECRETS, name) for name in ("parent", "front", "other")),
-        create(CONFIG_MAPS, "child", metadata=_owners("parent")),
-        create(CONFIG_MAPS, "shared", metadata=_owners("parent", "other")),
-        create(CONFIG_MAPS, "slow", metadata=_owners("front", blocks=True) | HOLD),
-        create(CONFIG_MAPS, "quick", metadata=_owners("front")),
+        create(CONFIG_MAPS, "child", metadata=_make_owner_references("parent")),
+        create(CONFIG_MAPS, "shared", metadata=_make_owner_references("parent", "other")),
+        create(CONFIG_MAPS, "slow", metadata=_make_owner_references("front", blocks=True) | HOLD),
+        create(CONFIG_MAPS, "quick", metadata=_make_owner_references("front")),
     ]
-    return _collecting(
-        [*COLLECTED, ownership.owners_wait_for_dependents],
+    return _make_collector_script(
+        [*COLLECTOR_RULES, ownership.owners_wait_for_dependents],
         setup,
         delete(SECRETS, "parent", propagationPolicy="Orphan"),
         racing(patch(CONFIG_MAPS, "child", metadata={"labels": WEB})),
@@ -148,8 +152,8 @@ def strange_owners() -> Script:
         create(CONFIG_MAPS, "unknown", metadata={"ownerReferences": [secret, unknown]} | BYSTANDER),
         create(CONFIG_MAPS, "unwatched", metadata={"ownerReferences": [secret, unwatched]}),
     ]
-    setup = ACCOUNT, create(SECRETS, "a"), create(CONFIG_MAPS, "own", metadata=_owners("a"))
-    return _collecting([*COLLECTED[:2], what_is_foreign_stays], setup, *shared, delete(SECRETS, "a"))
+    setup = ACCOUNT, create(SECRETS, "a"), create(CONFIG_MAPS, "own", metadata=_make_owner_references("a"))
+    return _make_collector_script([*COLLECTOR_RULES[:2], what_is_foreign_stays], setup, *shared, delete(SECRETS, "a"))
 
 
 def deleted_workloads() -> Script:
@@ -189,7 +193,7 @@ def namespaces() -> Script:
     setup = [create(NAMESPACES, "old"), pod("old/slow", nodeName="a"), create(SECRETS, "old/held", metadata=HOLD), pod("stays")]
     released = patch(SECRETS, "old/held", metadata={"finalizers": None})
     actions = delete(NAMESPACES, "old"), Wait(6), remove("old/slow"), Wait(17), released, Converge(30)
-    rules = *EMPTIED, ownership.namespaces_are_furnished, ownership.remaining_objects_shown
+    rules = *NAMESPACE_RULES, ownership.namespaces_are_furnished, ownership.remaining_objects_shown
     others = SERVICE_ACCOUNT, root_certificates(OPTIONS)
     fixed = Script(rules, setup, actions, [namespace_controller(Bugs()), *others], disturbed=("pods", "secrets"))
     return fixed.as_released([ownership.remaining_objects_shown], controllers=[namespace_controller(AS_RELEASED), *others])
@@ -225,28 +229,28 @@ def collector_walk() -> Script:
     """Objects get owners and finalizers, and are deleted in each way and created again, while watches lag and requests fail."""
     resources = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS, "Gadget": GADGETS}
 
-    def present(history: History) -> list[Object]:
+    def list_objects(history: History) -> list[Object]:
         return [value for resource in resources.values() for value in history.objects.all(resource.plural)]
 
-    def references(history: History, random: Random) -> Object:
-        chosen = random.sample(present(history), min(len(present(history)), random.choice((0, 1, 1, 1, 2, 2))))
+    def draw_references(history: History, random: Random) -> Object:
+        chosen = random.sample(list_objects(history), min(len(list_objects(history)), random.choice((0, 1, 1, 1, 2, 2))))
         found = [
             {"apiVersion": target["apiVersion"], "kind": target["kind"], "name": name_of(target), "uid": uid(target)}
             for target in chosen
         ]
         return {"ownerReferences": [one | {"blockOwnerDeletion": random.random() < 0.7} for one in found]}
 
-    def created(history: History, random: Random) -> Send:
+    def create_some(history: History, random: Random) -> Send:
         kind = random.choice([*resources])
         held = random.choice(({}, {}, {}, HOLD, HOLD, {"finalizers": ["orphan"]}))
         type_ = {"apiVersion": "example.org/v1", "kind": kind} if kind == "Gadget" else {}
         free = [name for name in "abcd" if not history.objects.get(resources[kind].plural, name)]
-        return create(resources[kind], random.choice(free or ["a"]), metadata=references(history, random) | held, **type_)
+        return create(resources[kind], random.choice(free or ["a"]), metadata=draw_references(history, random) | held, **type_)
 
-    def changed(history: History, random: Random) -> Send:
-        if not present(history):
+    def change_some(history: History, random: Random) -> Send:
+        if not list_objects(history):
             return together()
-        value = random.choice(present(history))
+        value = random.choice(list_objects(history))
         resource = resources[value["kind"]]
         object_name = name_of(value)
         deletions = [
@@ -256,7 +260,7 @@ def collector_walk() -> Script:
         if "deletionTimestamp" in value["metadata"]:
             left = [one for one in value["metadata"]["finalizers"] if one not in HOLD["finalizers"]]
             return patch(resource, object_name, metadata={"finalizers": left})
-        return random.choice([*deletions, *[patch(resource, object_name, metadata=references(history, random))] * 2])
+        return random.choice([*deletions, *[patch(resource, object_name, metadata=draw_references(history, random))] * 2])
 
     faults = (
         None,
@@ -268,8 +272,12 @@ def collector_walk() -> Script:
         Fail("PATCH", "secrets"),
         Fail("GET", "secrets"),
     )
-    rules = *CONDUCT, *COLLECTED, ownership.owners_wait_for_dependents, ownership.deletions_propagate
-    return _collecting(rules, [definition("Gadget")], *walk(50, (created, created, changed, changed, changed), faults))
+    rules = *CONDUCT, *COLLECTOR_RULES, ownership.owners_wait_for_dependents, ownership.deletions_propagate
+    return _make_collector_script(
+        rules,
+        [define_custom_kind("Gadget")],
+        *walk(50, (create_some, create_some, change_some, change_some, change_some), faults),
+    )
 
 
 def generations() -> Script:
@@ -279,25 +287,34 @@ def generations() -> Script:
         return create(GADGETS, name, apiVersion="example.org/v1", kind="Gadget", metadata=metadata)
 
     setup = [
-        *(definition("Gadget"), *[create(SECRETS, name) for name in ("front", "back", "parent", "replaced", "former")]),
-        create(SECRETS, "middle", metadata=_owners("front", blocks=True)),
-        gadget("leaf", _owners("middle", blocks=True) | HOLD),
-        create(SECRETS, "orphaning", metadata=_owners("back") | {"finalizers": ["orphan"]}),
-        *(create(CONFIG_MAPS, "orphan", metadata=_owners("orphaning")), gadget("child", _owners("parent"))),
-        *(create(CONFIG_MAPS, "moved", metadata=_owners("former")), create(CONFIG_MAPS, "old", metadata=_owners("replaced"))),
-        *(create(SECRETS, "patient"), create(CONFIG_MAPS, "slow", metadata=_owners("patient", "front", blocks=True) | HOLD)),
+        *(define_custom_kind("Gadget"), *[create(SECRETS, name) for name in ("front", "back", "parent", "replaced", "former")]),
+        create(SECRETS, "middle", metadata=_make_owner_references("front", blocks=True)),
+        gadget("leaf", _make_owner_references("middle", blocks=True) | HOLD),
+        create(SECRETS, "orphaning", metadata=_make_owner_references("back") | {"finalizers": ["orphan"]}),
+        *(
+            create(CONFIG_MAPS, "orphan", metadata=_make_owner_references("orphaning")),
+            gadget("child", _make_owner_references("parent")),
+        ),
+        *(
+            create(CONFIG_MAPS, "moved", metadata=_make_owner_references("former")),
+            create(CONFIG_MAPS, "old", metadata=_make_owner_references("replaced")),
+        ),
+        *(
+            create(SECRETS, "patient"),
+            create(CONFIG_MAPS, "slow", metadata=_make_owner_references("patient", "front", blocks=True) | HOLD),
+        ),
         delete(CONFIG_MAPS, "slow"),
     ]
     actions = [
         delete(SECRETS, "patient", propagationPolicy="Foreground"),
-        *(definition("Gizmo"), delete(SECRETS, "front", propagationPolicy="Foreground"), delete(SECRETS, "back")),
+        *(define_custom_kind("Gizmo"), delete(SECRETS, "front", propagationPolicy="Foreground"), delete(SECRETS, "back")),
         *(Fail("PATCH", "gadgets"), delete(SECRETS, "parent", propagationPolicy="Orphan"), Converge(5)),
         *(Delay(["secrets"]), delete(SECRETS, "replaced"), create(SECRETS, "replaced"), Fail("GET", "secrets")),
-        *(create(CONFIG_MAPS, "young", metadata=_owners("replaced")), Fail(), Wait(2), Converge(5)),
+        *(create(CONFIG_MAPS, "young", metadata=_make_owner_references("replaced")), Fail(), Wait(2), Converge(5)),
         *(Delay(["configmaps"]), patch(CONFIG_MAPS, "moved", metadata={"ownerReferences": None}), delete(SECRETS, "former")),
     ]
-    rules = *CONDUCT, *COLLECTED, ownership.owners_wait_for_dependents, ownership.deletions_propagate
-    return _collecting(rules, setup, *actions)
+    rules = *CONDUCT, *COLLECTOR_RULES, ownership.owners_wait_for_dependents, ownership.deletions_propagate
+    return _make_collector_script(rules, setup, *actions)
 
 
 def lingering_namespace() -> Script:
@@ -308,7 +325,7 @@ def lingering_namespace() -> Script:
         *(delete(NAMESPACES, "old"), Wait(60), Fail("GET", ""), remove("old/slow"), Wait(30)),
         *(Fail("GET", "configmaps"), Wait(60), Fail("DELETE", "secrets"), Wait(120), Converge(1000)),
     ]
-    rules = *CONDUCT, *EMPTIED
+    rules = *CONDUCT, *NAMESPACE_RULES
     return Script(rules, setup, actions, [namespace_controller(AS_RELEASED)])
 
 

@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.kubelets import JSON_PATCH
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import STORAGE, late_class
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import STORAGE, create_delayed_class
 from kubeproof.impl.client.requests import NODES, PODS, Resource
 from kubeproof.impl.cloud.volumes import ATTACHMENTS
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
@@ -51,7 +51,7 @@ def _label(name: str, labels: Object) -> Send:
     return patch(NODES, name, metadata={"labels": labels})
 
 
-def _affinity(kind: str, app: str) -> Object:
+def _make_affinity(kind: str, app: str) -> Object:
     return {kind: {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": app}}}]}}
 
 
@@ -70,8 +70,8 @@ def unblocked_pods() -> Script:
         *(patch(NODES, "a", spec={"unschedulable": True}), pod("cordoned"), patch(NODES, "a", spec={"unschedulable": False})),
         *(pod("gated", schedulingGates=[{"name": "gate"}]), patch(PODS, "gated", spec={"schedulingGates": None})),
         *(pod("server", containers=listening), pod("rival", containers=listening), remove("server")),
-        *(pod("follower", affinity=_affinity("podAffinity", "db")), pod("db", {"app": "db"})),
-        *(pod("loner", affinity=_affinity("podAntiAffinity", "db")), remove("db")),
+        *(pod("follower", affinity=_make_affinity("podAffinity", "db")), pod("db", {"app": "db"})),
+        *(pod("loner", affinity=_make_affinity("podAntiAffinity", "db")), remove("db")),
         *(pod("large", containers=large), pod("second", containers=large), remove("large")),
         *(pod("third", containers=large), patch(NODES, "a", status={"allocatable": {"cpu": "6"}})),
         *(pod("urgent", containers=large, priorityClassName="high"), Wait(3), remove("second"), remove("third")),
@@ -103,23 +103,33 @@ def unblocked_claims() -> Script:
         *(create(ATTACHMENTS, "left", spec=attachment), remove("limited"), volume("last"), claim("last")),
         *(pod("last", volumes=uses("last")), delete(ATTACHMENTS, "left"), Converge(15)),
     ]
-    setup = ACCOUNT, node("a", {ZONE: "one"}), late_class("late")
+    setup = ACCOUNT, node("a", {ZONE: "one"}), create_delayed_class("late")
     return Script([pods_that_fit_are_bound], setup, actions, [volume_binder(OPTIONS)], scheduler=DEFAULT)
 
 
 def unblocked_rivals() -> Script:
     """Pods wait for capacity that others hold without being bound: nominated ones, and one that waits for its volume."""
 
-    def sized(name: str, cpu: str, **spec: Any) -> Send:
+    def create_sized(name: str, cpu: str, **spec: Any) -> Send:
         return pod(name, containers=[container(cpu=cpu)], **spec)
 
-    setup = [ACCOUNT, create(PRIORITY_CLASSES, "high", value=1), node("a", {"disk": "fast"}), sized("victim", "3", nodeName="a")]
-    setup += [late_class("late", DRIVER), claim("data", storageClassName="late")]
+    setup = [
+        ACCOUNT,
+        create(PRIORITY_CLASSES, "high", value=1),
+        node("a", {"disk": "fast"}),
+        create_sized("victim", "3", nodeName="a"),
+    ]
+    setup += [create_delayed_class("late", DRIVER), claim("data", storageClassName="late")]
     actions = [
-        *(sized("assumed", "1", metadata=HOLD, volumes=uses("data")), sized("first", "1"), delete(PODS, "assumed")),
-        *(remove("first"), sized("deleted", "4", priorityClassName="high"), sized("second", "1"), remove("deleted")),
-        *(remove("second"), sized("cleared", "4", priorityClassName="high", nodeSelector={"disk": "fast"})),
-        sized("third", "1"),
+        *(create_sized("assumed", "1", metadata=HOLD, volumes=uses("data")), create_sized("first", "1"), delete(PODS, "assumed")),
+        *(
+            remove("first"),
+            create_sized("deleted", "4", priorityClassName="high"),
+            create_sized("second", "1"),
+            remove("deleted"),
+        ),
+        *(remove("second"), create_sized("cleared", "4", priorityClassName="high", nodeSelector={"disk": "fast"})),
+        create_sized("third", "1"),
         # Both come together: as released, a pod keeps its nomination for a node that no longer suits it until it is retried.
         together(_label("a", {"disk": None}), patch(PODS, "cleared", status={"nominatedNodeName": None})),
         Converge(15),

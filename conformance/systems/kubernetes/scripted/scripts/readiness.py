@@ -56,41 +56,50 @@ from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_M
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 
-BUDGETS = readiness.budgets_are_kept, readiness.budgets_show_the_allowance
-OF_ENDPOINTS = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING
+BUDGET_RULES = readiness.budgets_are_kept, readiness.budgets_show_the_allowance
+ENDPOINT_CONTROLLERS = (
+    ENDPOINTS_OF_SERVICES,
+    endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)),
+    ENDPOINT_SLICE_MIRRORING,
+)
 
 
-def _running(names: str, metadata: Object | None = None) -> list[Send]:
+def _create_ready_pods(names: str, metadata: Object | None = None) -> list[Send]:
     """Return the actions that create a ready pod for each letter of `names`."""
     return [action for name in names for action in (pod(name, WEB, metadata, nodeName="a"), report(name))]
 
 
-def addressed(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
+def create_pod_at(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
     """Return the creation of a pod that is ready at an address."""
     status = {"podIP": address, "podIPs": [{"ip": address}]}
     return together(pod(name, labels, metadata, nodeName="a"), patch(PODS, name, status=status), report(name))
 
 
-def _owned(resource: Resource, kind: str, name: str = "web") -> Object:
+def _make_controller_reference(resource: Resource, kind: str, name: str = "web") -> Object:
     return {"ownerReferences": [owner(resource, kind, name, controller=True)]}
 
 
 def budget() -> Script:
     """Four pods, of which two must stay, are evicted by two users concurrently, while one fails and recovers."""
     keep = create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "minAvailable": 2})
-    setup = ACCOUNT, *_running("pqrs"), pod("other", nodeName="a"), report("other"), keep
+    setup = ACCOUNT, *_create_ready_pods("pqrs"), pod("other", nodeName="a"), report("other"), keep
     actions = report("s", "False"), evict("p"), racing(evict("q")), report("s"), together(*map(evict, "rsq")), Converge(1)
-    return Script(BUDGETS, setup, actions, [DISRUPTION])
+    return Script(BUDGET_RULES, setup, actions, [DISRUPTION])
 
 
 def budget_of_replicas() -> Script:
     """Budgets with percentages count the replicas of a ReplicaSet. One is tightened just before an eviction."""
     keep = create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "maxUnavailable": "25%"})
-    setup = ACCOUNT, workload(REPLICA_SETS, replicas=5), *_running("pqrs", _owned(REPLICA_SETS, "ReplicaSet")), keep
+    setup = (
+        ACCOUNT,
+        workload(REPLICA_SETS, replicas=5),
+        *_create_ready_pods("pqrs", _make_controller_reference(REPLICA_SETS, "ReplicaSet")),
+        keep,
+    )
     tighter = patch(POD_DISRUPTION_BUDGETS, "web", spec={"maxUnavailable": None, "minAvailable": "70%"})
     looser = patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": "50%"})
     actions = together(tighter, evict("p")), evict("p"), looser, evict("q"), evict("r"), Converge(1)
-    return Script(BUDGETS, setup, actions, [DISRUPTION], disturbed=("pods", "poddisruptionbudgets"))
+    return Script(BUDGET_RULES, setup, actions, [DISRUPTION], disturbed=("pods", "poddisruptionbudgets"))
 
 
 def budget_of_deployment() -> Script:
@@ -99,12 +108,12 @@ def budget_of_deployment() -> Script:
     for name, pods in ("old", "pqr"), ("new", "st"):
         setup += [
             workload(REPLICA_SETS, name, replicas=1),
-            patch(REPLICA_SETS, name, metadata=_owned(DEPLOYMENTS, "Deployment")),
+            patch(REPLICA_SETS, name, metadata=_make_controller_reference(DEPLOYMENTS, "Deployment")),
         ]
-        setup += _running(pods, _owned(REPLICA_SETS, "ReplicaSet", name))
+        setup += _create_ready_pods(pods, _make_controller_reference(REPLICA_SETS, "ReplicaSet", name))
     setup.append(create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "maxUnavailable": 2}))
     actions = evict("p"), Converge(1), delete(DEPLOYMENTS, "web"), remove("p"), evict("q"), Converge(1)
-    return Script(BUDGETS, setup, actions, [DISRUPTION])
+    return Script(BUDGET_RULES, setup, actions, [DISRUPTION])
 
 
 def endpoints() -> Script:
@@ -117,15 +126,17 @@ def endpoints() -> Script:
         node("a", {ZONE: "one"}),
         create(SERVICES, "web", spec={"selector": WEB, "ports": ports}),
     ]
-    setup += [addressed("p", WEB, "10.0.0.1"), addressed("q", WEB, "10.0.0.2")]
-    setup += [addressed("db", {"app": "db"}, "10.0.0.3"), addressed("other/p", WEB, "10.0.0.4")]
+    setup += [create_pod_at("p", WEB, "10.0.0.1"), create_pod_at("q", WEB, "10.0.0.2")]
+    setup += [create_pod_at("db", {"app": "db"}, "10.0.0.3"), create_pod_at("other/p", WEB, "10.0.0.4")]
     actions = [
-        *(addressed("r", WEB, "10.0.0.5"), report("p", "False"), Converge(1)),
+        *(create_pod_at("r", WEB, "10.0.0.5"), report("p", "False"), Converge(1)),
         patch(PODS, "q", metadata={"labels": {"app": "db"}}),
         *(together(delete(PODS, "r"), report("p")), create(SERVICES, "manual", spec={"ports": ports})),
         *(create(ENDPOINTS, "manual", subsets=manual), Converge(1), delete(SERVICES, "web")),
     ]
-    return Script([readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS, disturbed=("pods", "endpointslices"))
+    return Script(
+        [readiness.endpoints_are_ready_pods], setup, actions, ENDPOINT_CONTROLLERS, disturbed=("pods", "endpointslices")
+    )
 
 
 def lagging_budget() -> Script:
@@ -145,7 +156,10 @@ def lagging_budget() -> Script:
     ]
     for pods, (resource, kind) in workloads.items():
         selector: Object = {"selector": WEB} if resource == REPLICATION_CONTROLLERS else {}
-        setup += [workload(resource, replicas=len(pods), **selector), *_running(pods, _owned(resource, kind))]
+        setup += [
+            workload(resource, replicas=len(pods), **selector),
+            *_create_ready_pods(pods, _make_controller_reference(resource, kind)),
+        ]
     stable = {"matchLabels": WEB, "matchExpressions": [{"key": "track", "operator": "DoesNotExist"}]}
     setup.append(create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": stable, "minAvailable": "60%"}))
     looser = patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": None, "maxUnavailable": 3})
@@ -163,16 +177,16 @@ def lagging_budget() -> Script:
         Converge(),
         *(delete(REPLICA_SETS, "web"), workload(REPLICA_SETS, replicas=1), remove("p"), evict("t"), Converge(1)),
     ]
-    return Script([*CONDUCT, *BUDGETS], setup, actions, [DISRUPTION])
+    return Script([*CONDUCT, *BUDGET_RULES], setup, actions, [DISRUPTION])
 
 
 def endpoint_walk() -> Script:
     """The pods of two Services start, fail, change their labels and are deleted, while watches lag. One slice is a user's."""
 
-    def started(history: History, random: Random) -> Send:
+    def start_pod(history: History, random: Random) -> Send:
         name = random.choice("pqrstu")
         address = f"10.0.{history.count // 250}.{history.count % 250 + 1}"
-        return together(remove(name), addressed(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
+        return together(remove(name), create_pod_at(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
 
     tier = {"tier": "front"}
     ports = [{"port": 80}]
@@ -186,10 +200,10 @@ def endpoint_walk() -> Script:
         for name, labels in (("web", WEB), ("front", WEB | tier))
     ]
     for number, (name, labels) in enumerate((("web", WEB), ("tier", tier)), 1):
-        setup.append(addressed(name, labels, f"10.1.0.{number}", BYSTANDER))
+        setup.append(create_pod_at(name, labels, f"10.1.0.{number}", BYSTANDER))
     faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
-    actions = [*walk(15, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
-    return Script([what_is_foreign_stays, readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS)
+    actions = [*walk(15, (start_pod, start_pod, start_pod, start_pod, relabelled, BECOMES_READY, *POD_MOVES), faults)]
+    return Script([what_is_foreign_stays, readiness.endpoints_are_ready_pods], setup, actions, ENDPOINT_CONTROLLERS)
 
 
 SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints, lagging_budget, endpoint_walk

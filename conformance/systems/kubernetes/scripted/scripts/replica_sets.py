@@ -31,10 +31,10 @@ from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.replica_set import replica_set as controller
 from kubeproof.impl.controllers.replica_set import replication_controller
 
-COUNTS = replicas.replicas_not_exceeded, replicas.only_surplus_is_deleted, replicas.replicas_are_reached
+COUNTING_RULES = replicas.replicas_not_exceeded, replicas.only_surplus_is_deleted, replicas.replicas_are_reached
 
 
-def empty_set(name: str, app: str, image: str = "app") -> Send:
+def create_empty_set(name: str, app: str, image: str = "app") -> Send:
     """Return the creation of a ReplicaSet without replicas, which selects the pods of an app."""
     labels = {"app": app}
     pods = template(image) | {"metadata": {"labels": labels}}
@@ -45,13 +45,13 @@ def replica_set() -> Script:
     """A ReplicaSet with two pods grows to four, loses one, and shrinks to two."""
     setup = ACCOUNT, workload(REPLICA_SETS, replicas=2), report(nth_pod(0))
     actions = scale(REPLICA_SETS, 4), report(nth_pod(1), "False", "Failed"), scale(REPLICA_SETS, 2), Converge(1)
-    return Script(COUNTS, setup, actions, [with_events(controller(AS_RELEASED))])
+    return Script(COUNTING_RULES, setup, actions, [with_events(controller(AS_RELEASED))])
 
 
 def adoption() -> Script:
     """A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Others are deleted while they adopt."""
     foreign = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default", controller=True)]}
-    others = empty_set("db", "db"), patch(REPLICA_SETS, "db", metadata=HOLD), empty_set("cache", "cache")
+    others = create_empty_set("db", "db"), patch(REPLICA_SETS, "db", metadata=HOLD), create_empty_set("cache", "cache")
     setup = [
         ACCOUNT,
         pod("taken", WEB),
@@ -64,9 +64,13 @@ def adoption() -> Script:
         *(pod("orphan", WEB), racing(patch(PODS, "orphan", metadata=foreign))),
         *(scale(REPLICA_SETS, 1), patch(PODS, nth_pod(-1), metadata={"labels": {"app": "released"}})),
         *(delete(REPLICA_SETS, "db"), pod("late", {"app": "db"})),
-        *(together(delete(REPLICA_SETS, "cache"), empty_set("cache", "none")), pod("later", {"app": "cache"}), Converge(1)),
+        *(
+            together(delete(REPLICA_SETS, "cache"), create_empty_set("cache", "none")),
+            pod("later", {"app": "cache"}),
+            Converge(1),
+        ),
     ]
-    rules = *COUNTS, replicas.only_orphans_are_adopted, replicas.released_pods_stay
+    rules = *COUNTING_RULES, replicas.only_orphans_are_adopted, replicas.released_pods_stay
     fixed = Script(rules, [*setup, *others], actions, [controller(Bugs())])
     return fixed.as_released([replicas.released_pods_stay], controllers=[controller(AS_RELEASED)])
 
@@ -76,7 +80,7 @@ def scheduled_replicas() -> Script:
     pods = workload(REPLICA_SETS, replicas=1, template=template(nodeName="", containers=[container(cpu="2")]))
     setup = ACCOUNT, node("a", allocatable={"cpu": "3"}), node("b", allocatable={"cpu": "2"}), pods
     actions = scale(REPLICA_SETS, 3), remove(nth_pod(0)), scale(REPLICA_SETS, 2), Converge(1)
-    rules = *COUNTS, placement.capacity_is_kept
+    rules = *COUNTING_RULES, placement.capacity_is_kept
     return Script(rules, setup, actions, [controller(AS_RELEASED)], scheduler=CORRECT, disturbed=("pods", "pods/binding"))
 
 
@@ -84,7 +88,7 @@ def replication() -> Script:
     """A ReplicationController grows and shrinks."""
     setup = ACCOUNT, workload(REPLICATION_CONTROLLERS, replicas=2, selector=WEB)
     actions = scale(REPLICATION_CONTROLLERS, 3), scale(REPLICATION_CONTROLLERS, 1), Converge(1)
-    return Script(COUNTS, setup, actions, [replication_controller(AS_RELEASED)])
+    return Script(COUNTING_RULES, setup, actions, [replication_controller(AS_RELEASED)])
 
 
 SCRIPTS = replica_set, adoption, scheduled_replicas, replication

@@ -56,11 +56,11 @@ BINDINGS = Resource(f"/apis/{RBAC}/v1", "clusterrolebindings")
 RUNTIME_CLASSES = Resource("/apis/node.k8s.io/v1", "runtimeclasses")
 
 
-def _script(setup: Sequence[Send], *actions: Send) -> Script:
+def _make_script(setup: Sequence[Send], *actions: Send) -> Script:
     return Script([api.forbidden_requests_fail], [ACCOUNT, *setup], actions)
 
 
-def _limited(name: str = "app", request: str = "", **limits: str) -> Object:
+def _make_container(name: str = "app", request: str = "", **limits: str) -> Object:
     return {"name": name, "image": "app", "resources": {"limits": limits, "requests": {"cpu": request} if request else {}}}
 
 
@@ -69,7 +69,7 @@ def grow(name: str, size: str) -> Send:
     return patch(PERSISTENT_VOLUME_CLAIMS, name, spec={"resources": {"requests": {"storage": size}}})
 
 
-def _bound(name: str, class_: str) -> Send:
+def _create_bound_claim(name: str, class_: str) -> Send:
     return together(claim(name, storageClassName=class_), patch(PERSISTENT_VOLUME_CLAIMS, name, status={"phase": "Bound"}))
 
 
@@ -88,21 +88,26 @@ def limits() -> Script:
         {"type": "Pod", "min": {"memory": "1Gi"}, "max": {"cpu": "3", "memory": "2Gi"}},
         {"type": "PersistentVolumeClaim", "min": {"storage": "1Gi"}, "max": {"storage": "3Gi"}},
     ]
-    right = _limited(request="1", cpu="2", memory="1Gi")
+    right = _make_container(request="1", cpu="2", memory="1Gi")
     setup = [
         create(LIMIT_RANGES, "range", spec={"limits": ranges}),
         EXPANDABLE,
         create(STORAGE_CLASSES, "fixed", provisioner="example.com/disk"),
-        *(_bound("expandable", "expandable"), _bound("fixed", "fixed"), _bound("plain", ""), grow("expandable", "2Gi")),
+        *(
+            _create_bound_claim("expandable", "expandable"),
+            _create_bound_claim("fixed", "fixed"),
+            _create_bound_claim("plain", ""),
+            grow("expandable", "2Gi"),
+        ),
         *(node("a", allocatable={"cpu": "1"}), node("b", {"kubernetes.io/os": "windows"}), node("c")),
         *(pod(f"on-{name}", nodeName=name, containers=[right]) for name in "abc"),
         *(_resize("on-c", "1500m"), create(PRIORITY_CLASSES, "usual", value=10, globalDefault=True)),
     ]
     refused = [
         pod("two", containers=[right, right | {"name": "other"}]),
-        pod("init", containers=[right], initContainers=[_limited("init", cpu="2500m")]),
-        pod("uneven", containers=[_limited(request="500m", cpu="2", memory="1Gi")]),
-        pod("no-memory", containers=[_limited(cpu="1")]),
+        pod("init", containers=[right], initContainers=[_make_container("init", cpu="2500m")]),
+        pod("uneven", containers=[_make_container(request="500m", cpu="2", memory="1Gi")]),
+        pod("no-memory", containers=[_make_container(cpu="1")]),
         pod("unlimited", containers=[container(cpu="1", memory="1Gi")]),
         claim("small", "500Mi"),
         claim("large", "4Gi"),
@@ -112,7 +117,7 @@ def limits() -> Script:
         *(_resize("on-a", "1500m"), _resize("on-b", "1500m"), _resize("on-c", "600m")),
         *(create(PRIORITY_CLASSES, "second", value=20, globalDefault=True), pod("modest", containers=[right], priority=0)),
     ]
-    return _script(setup, forbidden(*refused))
+    return _make_script(setup, forbidden(*refused))
 
 
 def full_quotas() -> Script:
@@ -126,7 +131,7 @@ def full_quotas() -> Script:
         return {"matchExpressions": [{"scopeName": name, "operator": operator, "values": values}]}
 
     def small(name: str, **spec: Any) -> Send:
-        return pod(name, **{"containers": [_limited(request="100m", cpu="1")]} | spec)
+        return pod(name, **{"containers": [_make_container(request="100m", cpu="1")]} | spec)
 
     def service(name: str, type_: str, *ports: int) -> Send:
         return create(SERVICES, name, spec={"type": type_, "ports": [{"name": f"p{port}", "port": port} for port in ports]})
@@ -144,15 +149,15 @@ def full_quotas() -> Script:
         create(RUNTIME_CLASSES, "heavy", handler="heavy", overhead={"podFixed": {"cpu": "900m"}}),
         create(RUNTIME_CLASSES, "light", handler="light", overhead={"podFixed": {"cpu": "100m"}}),
         *(small("one", nodeName="a"), _resize("one", "500m"), small("two", priorityClassName="low")),
-        *(_bound("data", "expandable"), grow("data", "2Gi"), service("inner", "ClusterIP", 80, 81)),
+        *(_create_bound_claim("data", "expandable"), grow("data", "2Gi"), service("inner", "ClusterIP", 80, 81)),
     ]
     refused = [
         small("heavy", runtimeClassName="heavy"),
-        small("init", initContainers=[_limited("init", "1", cpu="1")]),
+        small("init", initContainers=[_make_container("init", "1", cpu="1")]),
         _resize("one", "1"),
-        small("light", containers=[_limited(request="100m", cpu="2")], runtimeClassName="light"),
-        small("sidecar", initContainers=[_limited("proxy", "400m", cpu="1") | {"restartPolicy": "Always"}]),
-        small("gpu", containers=[_limited(request="100m", cpu="1", **{"example.com/gpu": "2"})]),
+        small("light", containers=[_make_container(request="100m", cpu="2")], runtimeClassName="light"),
+        small("sidecar", initContainers=[_make_container("proxy", "400m", cpu="1") | {"restartPolicy": "Always"}]),
+        small("gpu", containers=[_make_container(request="100m", cpu="1", **{"example.com/gpu": "2"})]),
         small("vague", containers=[container(cpu="100m")]),
         small("high", priorityClassName="high"),
         small("across", affinity={"podAffinity": {REQUIRED: [term]}}),
@@ -164,7 +169,7 @@ def full_quotas() -> Script:
         service("balanced", "LoadBalancer", 80),
         patch(SERVICES, "inner", spec={"type": "NodePort"}),
     ]
-    return _script(setup, forbidden(*refused))
+    return _make_script(setup, forbidden(*refused))
 
 
 def privileges() -> Script:
@@ -204,7 +209,7 @@ def privileges() -> Script:
     foreign = token("bot", spec=of_pod), token("bot", metadata={"uid": "other"})
     similar = f"{account}-2", account[:-1], account.replace("default", "other"), "bot", "team", "dev-2", "de", "Dev"
     unbound = [as_user(user, role("unbound", "create")) for user in similar]
-    return _script(setup, forbidden(as_user("dev", *escalations), *foreign, *unbound))._replace(access=Access("RBAC"))
+    return _make_script(setup, forbidden(as_user("dev", *escalations), *foreign, *unbound))._replace(access=Access("RBAC"))
 
 
 def policies() -> Script:
@@ -225,12 +230,12 @@ def policies() -> Script:
             create(Resource(ADMISSION, f"{kind}admissionpolicybindings"), name, spec={"policyName": name} | binding),
         )
 
-    def denied(name: str, operation: str, resource: str, expression: str = "false") -> Send:
+    def deny(name: str, operation: str, resource: str, expression: str = "false") -> Send:
         return policy(
             "validating", name, operation, resource, {"validationActions": ["Deny"]}, validations=[{"expression": expression}]
         )
 
-    def covered(name: str, ready: str, *statuses: Object) -> Send:
+    def create_pod_with_budgets(name: str, ready: str, *statuses: Object) -> Send:
         budgets = [
             together(
                 create(
@@ -251,13 +256,13 @@ def policies() -> Script:
     checked = {"type": "LoadBalancer", "externalTrafficPolicy": "Local", "ports": [{"port": 80}], "healthCheckNodePort": 30001}
     setup = [
         *(*map(pod, ("unbound", "unevicted", "undeleted", "free")), create(SERVICES, "first", spec=checked)),
-        covered("twice", "True", spare, spare),
-        covered("ailing", "False", {"currentHealthy": 1}),
-        covered("spare", "True", spare),
-        denied("unbound", "CREATE", "pods/binding"),
-        denied("unevicted", "CREATE", "pods/eviction"),
-        denied("undeleted", "DELETE", "pods"),
-        denied("unknown", "CREATE", "configmaps", "object.absent == 1"),
+        create_pod_with_budgets("twice", "True", spare, spare),
+        create_pod_with_budgets("ailing", "False", {"currentHealthy": 1}),
+        create_pod_with_budgets("spare", "True", spare),
+        deny("unbound", "CREATE", "pods/binding"),
+        deny("unevicted", "CREATE", "pods/eviction"),
+        deny("undeleted", "DELETE", "pods"),
+        deny("unknown", "CREATE", "configmaps", "object.absent == 1"),
         policy("mutating", "unmutated", "CREATE", "configmaps", {}, mutations=broken, reinvocationPolicy="Never"),
     ]
     refused = [
@@ -273,7 +278,7 @@ def policies() -> Script:
     ]
     service = {"metadata": {"name": "dry"}, "spec": {"type": "NodePort", "ports": [{"port": 80}]}}
     dry = bind("free", "a", "?dryRun=All"), evict("spare", dryRun=["All"]), send("POST", SERVICES, "", service, "?dryRun=All")
-    return _script(setup, forbidden(*refused, *dry))
+    return _make_script(setup, forbidden(*refused, *dry))
 
 
 SCRIPTS = limits, full_quotas, privileges, policies

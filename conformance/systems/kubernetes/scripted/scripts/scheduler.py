@@ -62,36 +62,38 @@ ZONES = node("a", {ZONE: "one"}), node("b", {ZONE: "one"}), node("c", {ZONE: "tw
 REPELS_WEB = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
 
 
-def _for_each_binding(rule: Rule) -> Rule:
+def _apply_to_each_binding(rule: Rule) -> Rule:
     """Return a filter's rule that counts as tested by any binding. It may apply only to a pod that is rightly never bound."""
     return rule._replace(holds=lambda write, history: True if (found := rule.holds(write, history)) is None else found)
 
 
-FILTERS = [*map(_for_each_binding, placement.FILTERS)]
+FILTERS = [*map(_apply_to_each_binding, placement.FILTERS)]
 RULES = *FILTERS, placement.only_own_pods_are_bound, placement.pods_that_fit_are_bound
 
 
-def _correct(given: configuration.Configuration) -> configuration.Configuration:
+def _remove_released_bugs(given: configuration.Configuration) -> configuration.Configuration:
     """Return a configuration without the bugs of released plugins, whose scheduler takes events while it waits."""
     return given._replace(profiles=tuple([profile._replace(bugs=bugs.CORRECT) for profile in given.profiles]), is_concurrent=True)
 
 
-CORRECT = _correct(configuration.DEFAULT)
+CORRECT = _remove_released_bugs(configuration.DEFAULT)
 
 
-def scheduling(setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")) -> Script:
+def make_scheduler_script(
+    setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")
+) -> Script:
     """Return a script of the scheduler alone, which ends when all pods have had their retries."""
     return Script(
         [*RULES, gone_nodes_get_no_pods], [ACCOUNT, *setup], [*actions, Converge(11)], scheduler=CORRECT, disturbed=disturbed
     )
 
 
-def late_class(name: str, provisioner: str = "kubernetes.io/no-provisioner") -> Send:
+def create_delayed_class(name: str, provisioner: str = "kubernetes.io/no-provisioner") -> Send:
     """Return the creation of a StorageClass whose claims are bound when their pod has a node."""
     return create(STORAGE_CLASSES, name, provisioner=provisioner, volumeBindingMode="WaitForFirstConsumer")
 
 
-def _sized(name: str, cpu: str, memory: str = "0", **spec: Any) -> Send:
+def _create_sized(name: str, cpu: str, memory: str = "0", **spec: Any) -> Send:
     return pod(name, containers=[container(cpu=cpu, memory=memory)], **spec)
 
 
@@ -102,16 +104,21 @@ def resources() -> Script:
     setup = (
         node("a", allocatable={"example.com/gpu": "1"}),
         node("b", allocatable={"pods": "2"}),
-        _sized("old", "3", nodeName="b"),
+        _create_sized("old", "3", nodeName="b"),
     )
-    return scheduling(
+    return make_scheduler_script(
         setup,
-        together(_sized("one", "2", "3Gi"), _sized("two", "3"), _sized("memory", "0", "5Gi"), pod("gpu", containers=[gpu])),
         together(
-            _sized("init", "1", initContainers=[container(name="init", cpu="3")]),
-            _sized("sidecar", "1", initContainers=[sidecar]),
+            _create_sized("one", "2", "3Gi"),
+            _create_sized("two", "3"),
+            _create_sized("memory", "0", "5Gi"),
+            pod("gpu", containers=[gpu]),
         ),
-        together(*(_sized(name, "500m", nodeSelector={HOSTNAME: "b"}) for name in ("small", "many"))),
+        together(
+            _create_sized("init", "1", initContainers=[container(name="init", cpu="3")]),
+            _create_sized("sidecar", "1", initContainers=[sidecar]),
+        ),
+        together(*(_create_sized(name, "500m", nodeSelector={HOSTNAME: "b"}) for name in ("small", "many"))),
         remove("old"),
     )
 
@@ -119,7 +126,7 @@ def resources() -> Script:
 def selection() -> Script:
     """Pods select nodes by labels and tolerate taints, or fail to. A node is uncordoned, and a scheduling gate is removed."""
 
-    def requiring(name: str, key: str, operator: str, *values: str) -> Send:
+    def create_requiring(name: str, key: str, operator: str, *values: str) -> Send:
         terms = [
             {"matchExpressions": [{"key": key, "operator": operator, "values": values}, {"key": "open", "operator": "Exists"}]}
         ]
@@ -133,9 +140,12 @@ def selection() -> Script:
     setup = [node("a", {"open": "", "size": "2"}), node("e", {"open": "", "size": "2"}), node("b", taints=taints)]
     setup += [node("c", unschedulable=True), node("d", taints=[{"key": "x", "effect": "NoExecute"}])]
     impossible = ("In", "3"), ("NotIn", "2"), ("Gt", "2"), ("Lt", "2"), ("DoesNotExist",)
-    return scheduling(
+    return make_scheduler_script(
         setup,
-        together(requiring("fits", "size", "Gt", "1"), *(requiring(term[0].lower(), "size", *term) for term in impossible)),
+        together(
+            create_requiring("fits", "size", "Gt", "1"),
+            *(create_requiring(term[0].lower(), "size", *term) for term in impossible),
+        ),
         together(on("plain", "b"), on("value", "b", key="x", value="2"), on("key", "b", key="z", operator="Exists")),
         together(on("right", "b", key="x", value="1"), on("effect", "d", key="x", operator="Exists", effect="NoSchedule")),
         together(on("waits", "c"), pod("gated", schedulingGates=[{"name": "wait"}]), pod("foreign", schedulerName="other")),
@@ -147,30 +157,40 @@ def selection() -> Script:
 def ports() -> Script:
     """Pods want the same host port, on all addresses or on one, and with either protocol."""
 
-    def listening(name: str, **port: str) -> Send:
+    def create_listening(name: str, **port: str) -> Send:
         return pod(name, containers=[container() | {"ports": [{"containerPort": 80, "hostPort": 80} | port]}])
 
-    first = listening("one", hostIP="10.0.0.1"), listening("two", hostIP="10.0.0.2"), listening("udp", protocol="UDP")
-    second = listening("same", hostIP="10.0.0.1"), listening("all"), listening("udp-one", protocol="UDP", hostIP="10.0.0.1")
-    return scheduling([node("a")], together(*first), together(*second), remove("udp"))
+    first = (
+        create_listening("one", hostIP="10.0.0.1"),
+        create_listening("two", hostIP="10.0.0.2"),
+        create_listening("udp", protocol="UDP"),
+    )
+    second = (
+        create_listening("same", hostIP="10.0.0.1"),
+        create_listening("all"),
+        create_listening("udp-one", protocol="UDP", hostIP="10.0.0.1"),
+    )
+    return make_scheduler_script([node("a")], together(*first), together(*second), remove("udp"))
 
 
 def affinity() -> Script:
     """Pods must and must not share a node or a zone with others, also with those of other namespaces."""
 
-    def having(name: str, app: str, type_: str, key: str, other: str, **term: Any) -> Send:
+    def create_with_affinity(name: str, app: str, type_: str, key: str, other: str, **term: Any) -> Send:
         term |= {"topologyKey": key, "labelSelector": {"matchLabels": {"app": other}}}
         return pod(name, {"app": app}, affinity={type_: {REQUIRED: [term], PREFERRED: [{"weight": 1, "podAffinityTerm": term}]}})
 
-    apart = [having(f"db-{number}", "db", "podAntiAffinity", ZONE, "db") for number in range(3)]
+    apart = [create_with_affinity(f"db-{number}", "db", "podAntiAffinity", ZONE, "db") for number in range(3)]
     setup = *ZONES, namespace("other", team="x"), pod("other/cache", {"app": "cache"}, nodeName="c")
-    return scheduling(
+    return make_scheduler_script(
         setup,
         together(*apart, pod("plain-db", {"app": "db"})),
         together(
-            having("beside", "web", "podAffinity", HOSTNAME, "cache", namespaceSelector={"matchLabels": {"team": "x"}}),
-            having("lonely", "web", "podAffinity", HOSTNAME, "cache"),
-            *(having(f"flock-{number}", "flock", "podAffinity", HOSTNAME, "flock") for number in range(2)),
+            create_with_affinity(
+                "beside", "web", "podAffinity", HOSTNAME, "cache", namespaceSelector={"matchLabels": {"team": "x"}}
+            ),
+            create_with_affinity("lonely", "web", "podAffinity", HOSTNAME, "cache"),
+            *(create_with_affinity(f"flock-{number}", "flock", "podAffinity", HOSTNAME, "flock") for number in range(2)),
         ),
         remove("db-0"),
         disturbed=["pods"],
@@ -180,7 +200,7 @@ def affinity() -> Script:
 def spread() -> Script:
     """Pods are spread over two zones, of which one is closed for a while. A node has no zone."""
 
-    def spreading(name: str, action: str = "DoNotSchedule", **more: int) -> Send:
+    def create_spread(name: str, action: str = "DoNotSchedule", **more: int) -> Send:
         constraint = {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": action, "labelSelector": {"matchLabels": WEB}}
         return pod(name, WEB, topologySpreadConstraints=[constraint | more])
 
@@ -190,11 +210,11 @@ def spread() -> Script:
         pod("db", nodeName="c"),
         create(SERVICES, "web", spec={"selector": WEB, "ports": [{"port": 80}]}),
     ]
-    return scheduling(
+    return make_scheduler_script(
         [*setup, patch(NODES, "c", spec={"unschedulable": True})],
-        together(*map(spreading, ("one", "two", "three"))),
+        together(*map(create_spread, ("one", "two", "three"))),
         patch(NODES, "c", spec={"unschedulable": False}),
-        together(spreading("domains", minDomains=3), spreading("anyway", "ScheduleAnyway"), pod("default", WEB)),
+        together(create_spread("domains", minDomains=3), create_spread("anyway", "ScheduleAnyway"), pod("default", WEB)),
         disturbed=["nodes"],
     )
 
@@ -202,7 +222,7 @@ def spread() -> Script:
 def storage() -> Script:
     """Pods use volumes that only some nodes reach, that only one pod may use, or that are bound when a pod has a node."""
 
-    def using(name: str, *claims: str) -> Send:
+    def create_using(name: str, *claims: str) -> Send:
         return pod(name, volumes=uses(*claims))
 
     near = {host: {"required": select_nodes(HOSTNAME, host)} for host in "abc"}
@@ -211,7 +231,7 @@ def storage() -> Script:
     scratch = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec(**local)}}}]
     setup = [
         *(*ZONES, create(Resource(STORAGE, "csinodes"), "c", spec=limit)),
-        late_class("local"),
+        create_delayed_class("local"),
         volume("zonal", labels={ZONE: "two"}),
         volume("second", nodeAffinity=near["c"]),
         volume("single", mode="ReadWriteOncePod"),
@@ -220,12 +240,22 @@ def storage() -> Script:
         *(claim("late", "2Gi", **local), claim("later", "2Gi", **local), claim("unbound", "9Gi")),
     ]
     actions = [
-        together(using("zonal", "zonal"), using("second", "second"), using("single", "single"), using("rival", "single")),
-        together(using("late", "late"), using("later", "later"), using("unbound", "unbound"), using("absent", "absent")),
+        together(
+            create_using("zonal", "zonal"),
+            create_using("second", "second"),
+            create_using("single", "single"),
+            create_using("rival", "single"),
+        ),
+        together(
+            create_using("late", "late"),
+            create_using("later", "later"),
+            create_using("unbound", "unbound"),
+            create_using("absent", "absent"),
+        ),
         pod("own", volumes=scratch),
         remove("zonal"),
     ]
-    script = scheduling(setup, *actions, disturbed=["persistentvolumes"])
+    script = make_scheduler_script(setup, *actions, disturbed=["persistentvolumes"])
     rules = *RULES, volumes.volumes_keep_their_claim, volumes.claims_get_their_own_volume
     return script._replace(rules=rules, controllers=[volume_binder(OPTIONS), EPHEMERAL_VOLUME])
 
@@ -239,7 +269,7 @@ def unusable_volumes() -> Script:
     setup = [
         *(node("a"), node("b"), create(Resource(STORAGE, "csinodes"), "a", spec=limit), volume("left", mode="ReadOnlyMany")),
         create(Resource(STORAGE, "volumeattachments"), "left", spec=attachment),
-        late_class("local"),
+        create_delayed_class("local"),
         *(action for name in ("doomed", "thief-scratch", "surplus") for action in (volume(name), claim(name, volumeName=name))),
         volume("reserved", claimRef={"namespace": "default", "name": "absent"}, **late),
         volume("raw", volumeMode="Block", **late),
@@ -250,7 +280,7 @@ def unusable_volumes() -> Script:
     ]
     pods = [pod(name, volumes=uses(name)) for name in ("doomed", "late")]
     pods += [pod("thief", volumes=scratch), pod("surplus", nodeSelector={HOSTNAME: "a"}, volumes=uses("surplus"))]
-    script = scheduling(
+    script = make_scheduler_script(
         setup,
         together(*pods, pod("both", volumes=uses("first", "second"))),
         pod("first", nodeSelector={HOSTNAME: "b"}, volumes=uses("first")),
@@ -262,10 +292,14 @@ def changing_nodes() -> Script:
     """Nodes leave, come back to their pods, shrink, are closed and are relabelled. A pod gets a label that another repels."""
 
     def on(name: str, host: str, cpu: str = "2", **spec: Any) -> Send:
-        return _sized(name, cpu, nodeSelector={HOSTNAME: host}, **spec)
+        return _create_sized(name, cpu, nodeSelector={HOSTNAME: host}, **spec)
 
-    setup = *(node(name, {"disk": "fast"}) for name in "abcdef"), _sized("old", "3", nodeName="b"), pod("plain", nodeName="d")
-    return scheduling(
+    setup = (
+        *(node(name, {"disk": "fast"}) for name in "abcdef"),
+        _create_sized("old", "3", nodeName="b"),
+        pod("plain", nodeName="d"),
+    )
+    return make_scheduler_script(
         setup,
         together(
             on("first", "c", "1"),
@@ -289,12 +323,12 @@ def nomination() -> Script:
     setup = (
         create(PRIORITY_CLASSES, "high", value=20),
         node("a"),
-        _sized("low", "2", nodeName="a"),
-        _sized("lower", "1", nodeName="a"),
+        _create_sized("low", "2", nodeName="a"),
+        _create_sized("lower", "1", nodeName="a"),
     )
-    rivals = _sized("thief", "1"), pod("repelled", WEB), _sized("peer", "1", **high)
-    actions = _sized("urgent", "4", affinity=REPELS_WEB, **high), *rivals, remove("low"), remove("lower")
-    return scheduling(setup, *actions)._replace(rules=[*RULES, placement.nominations_are_respected])
+    rivals = _create_sized("thief", "1"), pod("repelled", WEB), _create_sized("peer", "1", **high)
+    actions = _create_sized("urgent", "4", affinity=REPELS_WEB, **high), *rivals, remove("low"), remove("lower")
+    return make_scheduler_script(setup, *actions)._replace(rules=[*RULES, placement.nominations_are_respected])
 
 
 def preemption() -> Script:
@@ -304,14 +338,20 @@ def preemption() -> Script:
     setup = [
         *(create(PRIORITY_CLASSES, name, value=value) for name, value in (("high", 20), ("middle", 10))),
         *(create(PRIORITY_CLASSES, "polite", value=30, preemptionPolicy="Never"), node("a"), node("b"), keep),
-        *(_sized("low", "2", nodeName="a"), _sized("lower", "1", nodeName="a"), _sized("peer", "1", nodeName="a", **high)),
-        *(_sized("middle", "2", nodeName="b", labels=WEB, **middle), _sized("other", "2", nodeName="b", **high)),
+        *(
+            _create_sized("low", "2", nodeName="a"),
+            _create_sized("lower", "1", nodeName="a"),
+            _create_sized("peer", "1", nodeName="a", **high),
+        ),
+        *(_create_sized("middle", "2", nodeName="b", labels=WEB, **middle), _create_sized("other", "2", nodeName="b", **high)),
     ]
     actions = [
-        together(_sized("polite", "3", priorityClassName="polite"), _sized("huge", "4", **high)),
-        *(_sized("urgent", "2", **high), _sized("thief", "2"), remove("low")),
+        together(_create_sized("polite", "3", priorityClassName="polite"), _create_sized("huge", "4", **high)),
+        *(_create_sized("urgent", "2", **high), _create_sized("thief", "2"), remove("low")),
     ]
-    return scheduling(setup, *actions)._replace(rules=[*RULES, placement.victims_make_way, placement.victims_have_lower_priority])
+    return make_scheduler_script(setup, *actions)._replace(
+        rules=[*RULES, placement.victims_make_way, placement.victims_have_lower_priority]
+    )
 
 
 def profiles() -> Script:
@@ -335,8 +375,10 @@ def profiles() -> Script:
     }
     read = configuration.read({"apiVersion": configuration.API_VERSION, "kind": configuration.KIND, "profiles": [profile]})
     cached = patch(NODES, "b", status={"images": [{"names": ["app:latest"], "sizeBytes": 500_000_000}]})
-    pods = [_sized(name, "3", "1Gi", nodeSelector={ZONE: "one"}) for name in ("one", "two", "three")]
-    return scheduling([*ZONES, cached], together(*pods), disturbed=["pods/binding"])._replace(scheduler=_correct(read))
+    pods = [_create_sized(name, "3", "1Gi", nodeSelector={ZONE: "one"}) for name in ("one", "two", "three")]
+    return make_scheduler_script([*ZONES, cached], together(*pods), disturbed=["pods/binding"])._replace(
+        scheduler=_remove_released_bugs(read)
+    )
 
 
 SCRIPTS = (

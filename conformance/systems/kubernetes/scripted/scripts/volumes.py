@@ -36,7 +36,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import late_class
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import create_delayed_class
 from kubeproof.conformance.systems.kubernetes.scripted.walks import walk
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubeproof.impl.controllers.events import with_events
@@ -44,7 +44,7 @@ from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.volume_binder import volume_binder
 from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 
-BINDING = volumes.volumes_keep_their_claim, volumes.claims_get_their_own_volume
+BINDING_RULES = volumes.volumes_keep_their_claim, volumes.claims_get_their_own_volume
 CONTROLLERS = with_events(volume_binder(OPTIONS)), CLAIM_PROTECTION, VOLUME_PROTECTION
 
 
@@ -66,7 +66,7 @@ def two_claims() -> Script:
         volume("spare", "2Gi", claimRef=holder),
         Converge(16),
     )
-    return Script(BINDING, setup, actions, CONTROLLERS, disturbed=("persistentvolumes", "persistentvolumeclaims"))
+    return Script(BINDING_RULES, setup, actions, CONTROLLERS, disturbed=("persistentvolumes", "persistentvolumeclaims"))
 
 
 def reclaiming() -> Script:
@@ -84,7 +84,7 @@ def reclaiming() -> Script:
         *(pod("db", nodeName="a", volumes=uses("data")), delete(PERSISTENT_VOLUME_CLAIMS, "data"), remove("db"), claim("data")),
         *(delete(PERSISTENT_VOLUMES, "third"), delete(PERSISTENT_VOLUME_CLAIMS, "cache"), Converge(16)),
     ]
-    rules = *BINDING, volumes.data_is_retained, volumes.claims_in_use_stay, ownership.foreign_finalizers_stay
+    rules = *BINDING_RULES, volumes.data_is_retained, volumes.claims_in_use_stay, ownership.foreign_finalizers_stay
     return Script(
         rules, [*setup, own, claim("own-tmp", "9Gi"), *held], actions, CONTROLLERS, disturbed=("pods", "persistentvolumeclaims")
     )
@@ -94,22 +94,22 @@ def volume_walk() -> Script:
     """Volumes and claims of all sorts come, go and return under their names, while watches lag and requests fail."""
     names = "p", "q", "r", "other/p"
 
-    def sort(random: Random) -> dict[str, Any]:
+    def draw_traits(random: Random) -> dict[str, Any]:
         unusual = {"size": "2Gi"}, {"mode": "ReadOnlyMany"}, {"storageClassName": "late"}, {"volumeAttributesClassName": "fast"}
         return random.choice([*unusual, *[{}] * 10])
 
     def new_volume(_history: History, random: Random) -> Send:
         policy = random.choice(("Retain", "Delete", "Delete"))
-        spec = sort(random)
+        spec = draw_traits(random)
         source: dict[str, Any] = {} if "volumeAttributesClassName" in spec else {"hostPath": {"path": "/tmp/data"}}
         return volume(random.choice("abcde"), persistentVolumeReclaimPolicy=policy, **source, **spec)
 
     def new_claim(_history: History, random: Random) -> Send:
         name = random.choice(names)
         named = random.choice(({}, {}, {"volumeName": random.choice("abcde")}))
-        return together(delete(PERSISTENT_VOLUME_CLAIMS, name), claim(name, **sort(random), **named))
+        return together(delete(PERSISTENT_VOLUME_CLAIMS, name), claim(name, **draw_traits(random), **named))
 
-    def deleted(_history: History, random: Random) -> Send:
+    def delete_some(_history: History, random: Random) -> Send:
         return random.choice(
             (delete(PERSISTENT_VOLUME_CLAIMS, random.choice(names)), delete(PERSISTENT_VOLUMES, random.choice("abcde")))
         )
@@ -118,20 +118,20 @@ def volume_walk() -> Script:
     actions = (
         volume("local", storageClassName="late"),
         claim("waiting", storageClassName="late"),
-        *walk(40, (new_volume, new_claim, deleted), faults),
+        *walk(40, (new_volume, new_claim, delete_some), faults),
     )
-    rules = what_is_foreign_stays, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual
-    return Script(rules, [namespace("other"), late_class("late")], actions, CONTROLLERS)
+    rules = what_is_foreign_stays, *BINDING_RULES, volumes.data_is_retained, volumes.bindings_are_mutual
+    return Script(rules, [namespace("other"), create_delayed_class("late")], actions, CONTROLLERS)
 
 
 def namesake_claims() -> Script:
     """Claims are replaced by namesakes: one that a backup restores as bound, and one that is observed after its new volume."""
 
-    def replaced(name: str, **fields: Any) -> Send:
+    def replace_claim(name: str, **fields: Any) -> Send:
         unprotected = patch(PERSISTENT_VOLUME_CLAIMS, name, metadata={"finalizers": None})
         return together(unprotected, delete(PERSISTENT_VOLUME_CLAIMS, name), create(PERSISTENT_VOLUME_CLAIMS, name, **fields))
 
-    def deletable(name: str, claimant: str) -> Send:
+    def create_deletable(name: str, claimant: str) -> Send:
         reference = {"namespace": "default", "name": claimant, "uid": metadata_of(PERSISTENT_VOLUME_CLAIMS, claimant, "uid")}
         return volume(name, "9Gi", hostPath={"path": "/tmp/data"}, persistentVolumeReclaimPolicy="Delete", claimRef=reference)
 
@@ -144,13 +144,13 @@ def namesake_claims() -> Script:
         delete(PERSISTENT_VOLUMES, "leaving"),
     ]
     actions = [
-        *(replaced("restored", metadata=bound, spec=claim_spec(volumeName="old")), claim("rival", "5Gi"), Converge(16)),
-        *(Delay(["persistentvolumeclaims"]), replaced("unseen", spec=claim_spec("9Gi")), claim("new", "9Gi")),
-        *(deletable("first", "unseen"), deletable("second", "new"), Converge(16)),
+        *(replace_claim("restored", metadata=bound, spec=claim_spec(volumeName="old")), claim("rival", "5Gi"), Converge(16)),
+        *(Delay(["persistentvolumeclaims"]), replace_claim("unseen", spec=claim_spec("9Gi")), claim("new", "9Gi")),
+        *(create_deletable("first", "unseen"), create_deletable("second", "new"), Converge(16)),
         *(Delay(["pods"]), pod("db", nodeName="a", volumes=uses("used")), delete(PERSISTENT_VOLUME_CLAIMS, "used")),
         *(delete(PERSISTENT_VOLUMES, "first"), Converge(1), delete(PODS, "db"), remove("db"), Converge(1)),
     ]
-    rules = *CONDUCT, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual, volumes.claims_in_use_stay
+    rules = *CONDUCT, *BINDING_RULES, volumes.data_is_retained, volumes.bindings_are_mutual, volumes.claims_in_use_stay
     return Script(rules, setup, actions, CONTROLLERS)
 
 

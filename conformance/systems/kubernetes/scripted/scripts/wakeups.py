@@ -49,9 +49,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.cloud import UNINITIALIZED, cloud_has
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.ownership import GADGETS, definition
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.readiness import OF_ENDPOINTS, addressed
-from kubeproof.conformance.systems.kubernetes.scripted.walks import status
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.ownership import GADGETS, define_custom_kind
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.readiness import ENDPOINT_CONTROLLERS, create_pod_at
+from kubeproof.conformance.systems.kubernetes.scripted.walks import report_pod_status
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.reports import EVENTS
@@ -64,7 +64,7 @@ from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 
 LATEST_POD = nth_pod(-1)
-BECOMES_READY = Decide(lambda history: status(history.objects.all("pods")[-1], history, "True"))
+BECOMES_READY = Decide(lambda history: report_pod_status(history.objects.all("pods")[-1], history, "True"))
 ONCE = {"template": template(restartPolicy="Never") | {"metadata": {}}}
 
 
@@ -73,14 +73,14 @@ def _select(*names: str) -> list[Controller]:
     return [controller for controller in all_controllers(OPTIONS) if (controller.flag_name or controller.name) in names]
 
 
-def _latest(resource: Resource) -> Name:
+def _name_latest(resource: Resource) -> Name:
     def find(objects: Objects) -> str:
         return next(map(fields.name, objects.all(resource.plural)[-1:]), "absent")
 
     return find
 
 
-def _failing(method: str, subject: str, action: Action) -> tuple[Action, ...]:
+def _fail_during(method: str, subject: str, action: Action) -> tuple[Action, ...]:
     """Return an action whose consequences fail for a while."""
     return Fail(method, subject), action, Wait(3), Converge(15)
 
@@ -88,7 +88,7 @@ def _failing(method: str, subject: str, action: Action) -> tuple[Action, ...]:
 def _lose_pods(creation: Send) -> Iterator[Action]:
     """Yield the life of a workload whose pod becomes available and is lost, and whose next pod cannot be created at first."""
     yield from (creation, BECOMES_READY, Wait(11), remove(LATEST_POD))
-    yield from _failing("POST", "pods", remove(LATEST_POD))
+    yield from _fail_during("POST", "pods", remove(LATEST_POD))
 
 
 def woken_workloads() -> Script:
@@ -106,8 +106,8 @@ def woken_workloads() -> Script:
         *_lose_pods(workload(requests.STATEFUL_SETS, minReadySeconds=10)),
         *_lose_pods(workload(requests.DAEMON_SETS, minReadySeconds=10, template=template(nodeName=""))),
         *(fails, fails, Wait(3), node("b")),
-        delete(requests.CONTROLLER_REVISIONS, _latest(requests.CONTROLLER_REVISIONS)),
-        *_failing("PUT", "daemonsets/status", Decide(take_revision)),
+        delete(requests.CONTROLLER_REVISIONS, _name_latest(requests.CONTROLLER_REVISIONS)),
+        *_fail_during("PUT", "daemonsets/status", Decide(take_revision)),
     ]
     names = "replication-controller", "replicaset-controller", "statefulset-controller", "daemon-set-controller"
     return Script((), [ACCOUNT, node("a")], actions, _select(*names))
@@ -118,9 +118,9 @@ def woken_rollouts() -> Script:
     actions = [
         workload(requests.DEPLOYMENTS, strategy={"type": "Recreate"}, progressDeadlineSeconds=30),
         *(Wait(35), BECOMES_READY, scale(requests.DEPLOYMENTS, 0)),
-        *(remove(LATEST_POD), delete(requests.REPLICA_SETS, _latest(requests.REPLICA_SETS))),
+        *(remove(LATEST_POD), delete(requests.REPLICA_SETS, _name_latest(requests.REPLICA_SETS))),
         *(scale(requests.DEPLOYMENTS, 1), new_image(requests.DEPLOYMENTS, "app:2")),
-        *_failing("PUT", "replicasets/status", remove(LATEST_POD)),
+        *_fail_during("PUT", "replicasets/status", remove(LATEST_POD)),
     ]
     return Script((), [ACCOUNT], actions, _select("deployment-controller", "replicaset-controller"))
 
@@ -131,11 +131,11 @@ def woken_jobs() -> Script:
     unlimited = create(requests.JOBS, "other", spec=ONCE)
     actions = [
         *(limited, Wait(3), report(LATEST_POD, "False", "Failed"), Wait(3), Wait(60), remove(LATEST_POD), Wait(40)),
-        *_failing("POST", "pods", unlimited),
+        *_fail_during("POST", "pods", unlimited),
         *(delete(requests.JOBS, "other", propagationPolicy="Background"), Wait(3)),
         create(requests.CRON_JOBS, "web", spec={"schedule": "* * * * *", "jobTemplate": {"spec": ONCE}}),
-        *(Wait(60), delete(requests.JOBS, _latest(requests.JOBS), propagationPolicy="Background")),
-        *_failing("POST", "jobs", Wait(60)),
+        *(Wait(60), delete(requests.JOBS, _name_latest(requests.JOBS), propagationPolicy="Background")),
+        *_fail_during("POST", "jobs", Wait(60)),
     ]
     return Script((), [ACCOUNT], actions, _select("job-controller", "ttl-after-finished-controller", "cronjob-controller"))
 
@@ -143,16 +143,16 @@ def woken_jobs() -> Script:
 def woken_endpoints() -> Script:
     """Endpoints and slices are deleted, a pod precedes its node, and a Service without a selector comes and goes."""
     ports = [{"port": 80}]
-    deleted_slice = delete(requests.ENDPOINT_SLICES, _latest(requests.ENDPOINT_SLICES))
+    deleted_slice = delete(requests.ENDPOINT_SLICES, _name_latest(requests.ENDPOINT_SLICES))
     actions = [
         create(SERVICES, "web", spec={"selector": WEB, "ports": ports}),
-        *(addressed("p", WEB, "10.0.0.1"), Wait(3), node("a"), Converge(15), report("p", "False")),
+        *(create_pod_at("p", WEB, "10.0.0.1"), Wait(3), node("a"), Converge(15), report("p", "False")),
         *(deleted_slice, delete(requests.ENDPOINTS, "web"), patch(SERVICES, "web", spec={"ports": [{"port": 81}]})),
         create(requests.ENDPOINTS, "manual", subsets=[{"addresses": [{"ip": "10.1.0.1"}], "ports": ports}]),
         *(create(SERVICES, "manual", spec={"ports": ports}), deleted_slice),
         patch(requests.ENDPOINTS, "manual", subsets=[{"addresses": [{"ip": "10.1.0.2"}], "ports": ports}]),
     ]
-    return Script((), [ACCOUNT], actions, OF_ENDPOINTS)
+    return Script((), [ACCOUNT], actions, ENDPOINT_CONTROLLERS)
 
 
 def woken_namespaces() -> Script:
@@ -170,7 +170,7 @@ def woken_namespaces() -> Script:
         create(requests.SERVICE_ACCOUNTS, "bot"),
         create(requests.SECRETS, "token", metadata=token, type="kubernetes.io/service-account-token"),
         delete(requests.SERVICE_ACCOUNTS, "bot"),
-        *_failing("POST", "persistentvolumeclaims", pod("own", volumes=ephemeral)),
+        *_fail_during("POST", "persistentvolumeclaims", pod("own", volumes=ephemeral)),
         together(unprotected, delete(PERSISTENT_VOLUME_CLAIMS, "own-tmp")),
         *(create(GADGETS, "counted", apiVersion="example.org/v1", kind="Gadget"), pod("counted")),
         create(requests.RESOURCE_QUOTAS, "all", spec={"hard": {"pods": "9", "count/gadgets.example.org": "9"}}),
@@ -178,7 +178,9 @@ def woken_namespaces() -> Script:
         *(event, dependent, delete(EVENTS, "owner"), Converge(35)),
     ]
     names = "service-account-controller", "root-ca-cert-publisher", "tokens-controller", "ephemeral-volume-controller"
-    return Script((), [definition("Gadget")], actions, _select(*names, "resourcequota-controller", "generic-garbage-collector"))
+    return Script(
+        (), [define_custom_kind("Gadget")], actions, _select(*names, "resourcequota-controller", "generic-garbage-collector")
+    )
 
 
 def woken_evictions() -> Script:
@@ -205,7 +207,7 @@ def woken_disks() -> Script:
     """A claim precedes its volume, an attachment is deleted, and a disk waits for a node that is not ready."""
     actions = [
         *(claim("data"), pod("old", nodeName="a", volumes=uses("data")), volume("disk"), Wait(16)),
-        delete(volumes.ATTACHMENTS, _latest(volumes.ATTACHMENTS)),
+        delete(volumes.ATTACHMENTS, _name_latest(volumes.ATTACHMENTS)),
         *(pod("new", nodeName="b", volumes=uses("data")), report_node("a", "Unknown"), remove("old"), Wait(3)),
         *(report_node("a", "True"), Wait(3), delete(PERSISTENT_VOLUME_CLAIMS, "data"), remove("new")),
         *(volume("spare", "2Gi"), delete(PERSISTENT_VOLUMES, "spare"), Converge(3)),
@@ -227,7 +229,7 @@ def woken_drivers() -> Script:
         return create(requests.STORAGE_CLASSES, name, provisioner=DRIVER, allowVolumeExpansion=True)
 
     handed_over = {"annotations": {"volume.kubernetes.io/storage-provisioner": DRIVER}}
-    attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": _latest(PERSISTENT_VOLUMES)}}
+    attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": _name_latest(PERSISTENT_VOLUMES)}}
     actions = [
         *(class_("slow"), claim("early", storageClassName="slow"), Wait(3)),
         *(instances("10.1.0.1"), node("a", taints=[UNINITIALIZED]), Converge(15)),

@@ -55,10 +55,10 @@ from kubeproof.conformance.systems.kubernetes.scripted.walks import (
     IS_DELETED,
     POD_MOVES,
     Move,
+    act_on_some_pod,
     kubelets_catch_up,
+    list_walk_pods,
     one_of,
-    pods_of_walk,
-    some_pod,
     walk,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DISCONNECT, EXPIRE
@@ -92,11 +92,11 @@ SETUP = (
 """No workload may adopt these pods: they are in another namespace, have other labels or a controller, or are terminating."""
 
 
-def _images(resource: Resource) -> Move:
+def _change_image(resource: Resource) -> Move:
     return one_of(*[new_image(resource, f"app:{number}") for number in range(4)])
 
 
-def _specs(resource: Resource, *specs: Object) -> Move:
+def _change_spec(resource: Resource, *specs: Object) -> Move:
     return one_of(*[patch(resource, "web", spec=spec) for spec in specs])
 
 
@@ -104,7 +104,7 @@ def informer_walk() -> Script:
     """The pods of a ReplicaSet come, go, return under their names and change their owners, while watches lag and break."""
     named = [pod(f"own-{number}", WEB, {"ownerReferences": [FOREIGN_OWNER]}, nodeName="b") for number in range(2)]
     replaced = [together(delete(PODS, f"own-{number}", gracePeriodSeconds=0), new) for number, new in enumerate(named)]
-    released = some_pod(lambda chosen, *_: patch(PODS, name(chosen), metadata={"labels": {"app": "db"}}))
+    released = act_on_some_pod(lambda chosen, *_: patch(PODS, name(chosen), metadata={"labels": {"app": "db"}}))
     moves = (
         *POD_MOVES,
         kubelets_catch_up,
@@ -120,9 +120,9 @@ def informer_walk() -> Script:
     return Script(rules, [*SETUP, workload(REPLICA_SETS, replicas=0)], actions, [replica_set(AS_RELEASED)])
 
 
-def _deployment(rules: Sequence[Rule], rounds: int, moves: Sequence[Move], **spec: Any) -> Script:
+def _make_deployment_walk(rules: Sequence[Rule], rounds: int, moves: Sequence[Move], **spec: Any) -> Script:
     setup = *SETUP, workload(DEPLOYMENTS, revisionHistoryLimit=1, **spec), KUBELETS_CATCH_UP
-    images = _images(DEPLOYMENTS)
+    images = _change_image(DEPLOYMENTS)
     actions = walk(rounds, [*moves, images, images, kubelets_catch_up, BECOMES_READY, BECOMES_UNREADY])
     return Script(
         [*RULES, *rules, replicas.history_is_cleaned_up_safely], setup, [*actions], [DEPLOYMENT, replica_set(AS_RELEASED)]
@@ -132,37 +132,37 @@ def _deployment(rules: Sequence[Rule], rounds: int, moves: Sequence[Move], **spe
 def rolling_walk() -> Script:
     """A Deployment gets new templates, limits and sizes before its rollouts are complete, while pods come and go."""
     pairs = (1, 0), (0, 1), ("30%", "30%"), (2, 2), (0, "10%")
-    limits = _specs(
+    limits = _change_spec(
         DEPLOYMENTS,
         *[{"strategy": {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}} for surge, unavailable in pairs],
     )
-    others = _specs(
+    others = _change_spec(
         DEPLOYMENTS, {"replicas": 4}, {"replicas": 5}, {"replicas": 6}, {"minReadySeconds": 2}, {"minReadySeconds": 0}
     )
     rules = replicas.surge_is_kept, replicas.old_pods_go_when_spare, replicas.new_pods_wait_as_specified
     moves = limits, others, kubelets_catch_up, BECOMES_READY
-    return _deployment([*rules, replicas.available_pods_are_counted], 18, moves, replicas=5)
+    return _make_deployment_walk([*rules, replicas.available_pods_are_counted], 18, moves, replicas=5)
 
 
 def recreating_walk() -> Script:
     """A Deployment with the strategy Recreate gets new templates and sizes, while its pods terminate and fail."""
-    sizes = _specs(DEPLOYMENTS, {"replicas": 1}, {"replicas": 2})
+    sizes = _change_spec(DEPLOYMENTS, {"replicas": 1}, {"replicas": 2})
     rules = replicas.surge_is_kept, replicas.recreated_after_the_end
-    return _deployment(rules, 12, [sizes, kubelets_catch_up, *POD_MOVES[2:]], replicas=2, strategy={"type": "Recreate"})
+    return _make_deployment_walk(rules, 12, [sizes, kubelets_catch_up, *POD_MOVES[2:]], replicas=2, strategy={"type": "Recreate"})
 
 
-def _claims_are_collected(history: History, _random: Random) -> Send:
+def _collect_claims(history: History, _random: Random) -> Send:
     """Delete the claims whose pods are deleted, as the garbage collector does."""
     objects = history.objects
     owned = [
         (claim, owner) for claim in objects.all("persistentvolumeclaims") for owner in owners(claim) if owner["kind"] == "Pod"
     ]
     return together(
-        *[delete(PERSISTENT_VOLUME_CLAIMS, name(claim)) for claim, owner in owned if not objects.with_uid("pods", owner["uid"])]
+        *[delete(PERSISTENT_VOLUME_CLAIMS, name(claim)) for claim, owner in owned if not objects.get_by_uid("pods", owner["uid"])]
     )
 
 
-def _stateful(rounds: int, **spec: Any) -> Script:
+def _make_stateful_walk(rounds: int, **spec: Any) -> Script:
     def rolling(partition: int, unavailable: int | str | None) -> Object:
         return {
             "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": partition, "maxUnavailable": unavailable}}
@@ -172,10 +172,10 @@ def _stateful(rounds: int, **spec: Any) -> Script:
     choices = "Retain", "Delete"
     policies = [{identities.POLICY: {"whenScaled": scaled, "whenDeleted": deleted}} for scaled in choices for deleted in choices]
     moves = [
-        *(*POD_MOVES, IS_DELETED, *[kubelets_catch_up] * 10, _claims_are_collected, *[_images(STATEFUL_SETS)] * 2),
-        *[_specs(STATEFUL_SETS, *[{"replicas": count} for count in (1, 2, 3, 4, 4)], {"ordinals": {"start": 2}})] * 2,
-        *[_specs(STATEFUL_SETS, *policies)] * 2,
-        _specs(STATEFUL_SETS, *strategies, {"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}}),
+        *(*POD_MOVES, IS_DELETED, *[kubelets_catch_up] * 10, _collect_claims, *[_change_image(STATEFUL_SETS)] * 2),
+        *[_change_spec(STATEFUL_SETS, *[{"replicas": count} for count in (1, 2, 3, 4, 4)], {"ordinals": {"start": 2}})] * 2,
+        *[_change_spec(STATEFUL_SETS, *policies)] * 2,
+        _change_spec(STATEFUL_SETS, *strategies, {"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}}),
     ]
     claims = [{"metadata": {"name": "data"}, "spec": claim_spec()}]
     created = workload(
@@ -192,23 +192,23 @@ def _stateful(rounds: int, **spec: Any) -> Script:
 
 def ordered_walk() -> Script:
     """An ordered StatefulSet gets new templates, sizes, strategies and policies, while its pods terminate and fail."""
-    released = _stateful(70)
+    released = _make_stateful_walk(70)
     fixed = released._replace(controllers=[stateful_set(AS_RELEASED, Fixes(retries_stale_claims=True)), CLAIM_PROTECTION])
     return fixed.as_released([identities.ordinals_are_complete], controllers=released.controllers)
 
 
 def parallel_walk() -> Script:
     """A StatefulSet with parallel pods gets new templates, sizes, strategies and policies, while its pods terminate and fail."""
-    return _stateful(40, podManagementPolicy="Parallel", minReadySeconds=1)
+    return _make_stateful_walk(40, podManagementPolicy="Parallel", minReadySeconds=1)
 
 
-def _daemons_are_bound(history: History) -> Send:
+def _bind_daemons(history: History) -> Send:
     """Bind each pod of a DaemonSet to the node that it requires, as the scheduler does."""
-    pending = [daemon for daemon in pods_of_walk(history) if not node_of(daemon) and not is_deleted(daemon)]
-    return together(*[bind(name(daemon), identities.target(daemon)) for daemon in pending])
+    pending = [daemon for daemon in list_walk_pods(history) if not node_of(daemon) and not is_deleted(daemon)]
+    return together(*[bind(name(daemon), identities.get_target_node(daemon)) for daemon in pending])
 
 
-def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Script:
+def _make_daemon_walk(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Script:
     agents = {"agent": "yes"}
     tolerated = [{"key": "y", "operator": "Exists"}]
     pods = template(nodeName="", nodeSelector=agents, tolerations=tolerated)
@@ -217,10 +217,10 @@ def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Scri
     )
     taints = [[{"key": key, "effect": effect}] for key, effect in (("x", "NoSchedule"), ("x", "NoExecute"), ("y", "NoExecute"))]
     nodes = one_of(*[patch(NODES, "a", spec={"taints": some}) for some in (*taints, None)])
-    moves = *POD_MOVES, BECOMES_UNREADY, nodes, *[_images(DAEMON_SETS)] * 2, *[kubelets_catch_up] * 5
+    moves = *POD_MOVES, BECOMES_UNREADY, nodes, *[_change_image(DAEMON_SETS)] * 2, *[kubelets_catch_up] * 5
     faults = None, None, None, None, Fail("POST", "pods")
     steps = *walk(rounds, moves, faults), *[KUBELETS_CATCH_UP, Converge(ready_s + 1)] * 3, Decide(lambda _: last)
-    actions = [action for step in steps for action in (step, Decide(_daemons_are_bound))]
+    actions = [action for step in steps for action in (step, Decide(_bind_daemons))]
     rules = (
         *(*RULES, identities.one_daemon_per_node, identities.daemons_stay_available, identities.used_revisions_stay),
         *(identities.new_daemons_stay, identities.suited_nodes_have_daemons),
@@ -233,13 +233,13 @@ def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Scri
 def daemon_walk() -> Script:
     """A DaemonSet may have two of four pods unavailable. It gets new templates, while pods fail and a node is tainted."""
     on_delete = patch(DAEMON_SETS, "web", spec={"updateStrategy": {"type": "OnDelete"}})
-    return _daemons(22, 0, together(on_delete, new_image(DAEMON_SETS, "last")), maxUnavailable="30%")
+    return _make_daemon_walk(22, 0, together(on_delete, new_image(DAEMON_SETS, "last")), maxUnavailable="30%")
 
 
 def surging_walk() -> Script:
     """A DaemonSet may have one pod more. It gets new templates, while pods fail and a node is tainted."""
     closed = taint("b", "NoSchedule", "x")
-    return _daemons(
+    return _make_daemon_walk(
         22, 2, together(closed, report(nth_pod(-1), "False"), new_image(DAEMON_SETS, "last")), maxUnavailable=0, maxSurge="10%"
     )
 

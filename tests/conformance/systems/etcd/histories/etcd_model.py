@@ -9,7 +9,7 @@ from kubeproof.conformance.histories import REJECTED, UNKNOWN, Model
 from kubeproof.conformance.histories import Operation as Called
 from kubeproof.conformance.systems.etcd.histories import operations
 from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, Operation, Pair
-from kubeproof.conformance.systems.etcd.histories.store import Store, Wrong
+from kubeproof.conformance.systems.etcd.histories.store import Store, WrongResponse
 
 
 class State(NamedTuple):
@@ -37,8 +37,8 @@ class EtcdModel(Model):
             return REJECTED
         store = Store(state.revision, state.pairs, state.leases)
         try:
-            changes = store.changes(operation.request, None if answer is UNKNOWN else answer)
-        except Wrong:
+            changes = store.compute_changes(operation.request, None if answer is UNKNOWN else answer)
+        except WrongResponse:
             return REJECTED
         store.commit(operation.request, changes)
         if answer is not UNKNOWN and answer.revision != store.revision:

@@ -9,9 +9,9 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.histories.explain import explain
-from kubeproof.conformance.systems.etcd.histories.linearizable import judge
+from kubeproof.conformance.systems.etcd.histories.linearizable import check_linearizability
 from kubeproof.conformance.systems.etcd.histories.operations import Operation, Pair, Range, Request, Result, Value
-from kubeproof.conformance.systems.etcd.histories.order import Begin
+from kubeproof.conformance.systems.etcd.histories.order import InitialStore
 from tests.conformance.systems.etcd.histories.random_etcd import Clients, Etcd
 
 
@@ -63,7 +63,7 @@ def test_minimal_cores(seeds: range) -> None:
     sizes = set()
     for seed in seeds:
         operations = history(Random(seed))
-        conflict = judge(operations, {}, Begin(), Limits()).conflict
+        conflict = check_linearizability(operations, {}, InitialStore(), Limits()).conflict
         assert (conflict is None) == is_possible(operations, range(len(operations))), seed
         if conflict is not None:
             core = {operations.index(each) for each in explain(conflict, operations, Limits(), can_expire=False).core}

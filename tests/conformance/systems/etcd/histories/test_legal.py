@@ -37,6 +37,6 @@ def test_what_is_legal(seeds: Iterable[int]) -> None:
 def test_without_an_order_watches_are_compared_with_none(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a limit or a wrong answer there is no order of the operations."""
     unknown = linearizable.Linearizability(Verdict.UNKNOWN, limit="planted")
-    monkeypatch.setattr(linearizable, "judge", lambda *_: unknown)
+    monkeypatch.setattr(linearizable, "check_linearizability", lambda *_: unknown)
     for seed in (*range(200), 3528, 11862):
         assert violated(seed) == [], seed

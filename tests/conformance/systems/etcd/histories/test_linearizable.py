@@ -8,8 +8,8 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.etcd.histories.linearizable import judge
-from kubeproof.conformance.systems.etcd.histories.order import Begin
+from kubeproof.conformance.systems.etcd.histories.linearizable import check_linearizability
+from kubeproof.conformance.systems.etcd.histories.order import InitialStore
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, called
 from tests.conformance.systems.etcd.histories.random_etcd import changed, history
@@ -21,11 +21,11 @@ def test_random_histories(seeds: range) -> None:
     for seed in seeds:
         random = Random(seed)
         operations = history(random, random.randrange(4, 16), random.randrange(2, 5), random.choice((0, 0.1, 0.3)))
-        assert judge(operations, {}, Begin(), Limits()).verdict is Verdict.HOLDS, seed
+        assert check_linearizability(operations, {}, InitialStore(), Limits()).verdict is Verdict.HOLDS, seed
         for _ in range(random.randrange(1, 3)):
             operations = changed(operations, random)
         expected = Verdict.HOLDS if is_linearizable(EtcdModel(operations), called(operations)) else Verdict.VIOLATED
-        assert judge(operations, {}, Begin(), Limits()).verdict is expected, seed
+        assert check_linearizability(operations, {}, InitialStore(), Limits()).verdict is expected, seed
         verdicts.append(expected)
     assert verdicts.count(Verdict.HOLDS) > len(seeds) / 10
     assert verdicts.count(Verdict.VIOLATED) > len(seeds) / 10

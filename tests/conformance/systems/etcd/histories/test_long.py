@@ -15,7 +15,7 @@ from kubeproof.conformance.run.compiling import Compiler
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.histories.judge import judge
-from kubeproof.conformance.systems.etcd.histories.long import UNCACHED, judge_long
+from kubeproof.conformance.systems.etcd.histories.long import UNCACHED_FACTOR, check_long_report
 from kubeproof.conformance.systems.etcd.histories.report import read_report
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 from tests.conformance.systems.etcd.histories.random_etcd import changed, changed_watch, watch, watched_history
@@ -51,7 +51,7 @@ def test_random_reports(tmp_path: Path, seeds: Iterable[int]) -> None:
             elif operations:
                 operations = changed(operations, random)
         folder = write(tmp_path, operations=operations, watch=watches)
-        found = judge_long(folder, Limits(), 0)
+        found = check_long_report(folder, Limits(), 0)
         try:
             expected = judge(read_report(folder, Limits()), Limits())
         except InvalidInput:  # the first answer is that of a store with a past
@@ -71,16 +71,16 @@ def test_ordinary_reports_are_confirmed(tmp_path: Path) -> None:
             WatchRequest(revision=2, with_prefix=True), [Response([each], revision=each.revision) for each in events]
         )
         is_simple = len({each.revision for each in events}) == len(events)
-        found = judge_long(write(tmp_path, operations=operations, watch=[everything]), Limits(), 0)
+        found = check_long_report(write(tmp_path, operations=operations, watch=[everything]), Limits(), 0)
         assert not is_simple or (found is not None and set(found.properties.values()) == {Verdict.HOLDS}), seed
 
 
 def test_only_the_longest_reports_wait_for_the_compiler(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write_report(tmp_path, 100)
     length = sum(path.stat().st_size for path in tmp_path.glob("*/*.json"))
-    compiled = judge_long(tmp_path, Limits(), 0)
+    compiled = check_long_report(tmp_path, Limits(), 0)
     assert compiled is not None
-    assert judge_long(tmp_path, Limits(), length // 2) == compiled
+    assert check_long_report(tmp_path, Limits(), length // 2) == compiled
     monkeypatch.setattr(Compiler, "has_cached", lambda *_: False)
-    assert judge_long(tmp_path, Limits(), length // 2) is None
-    assert judge_long(tmp_path, Limits(), length // (2 * UNCACHED)) == compiled
+    assert check_long_report(tmp_path, Limits(), length // 2) is None
+    assert check_long_report(tmp_path, Limits(), length // (2 * UNCACHED_FACTOR)) == compiled

@@ -15,9 +15,9 @@ from msgspec.structs import replace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.judge import judge
-from kubeproof.conformance.systems.etcd.histories.long import judge_long
+from kubeproof.conformance.systems.etcd.histories.long import check_long_report
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Answer, Operation, Range, Request
-from kubeproof.conformance.systems.etcd.histories.report import files_of, read_objects, read_report
+from kubeproof.conformance.systems.etcd.histories.report import find_client_files, read_objects, read_report
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outcomes, sample
 from tests.conformance.histories.wing_gong import is_linearizable
@@ -90,7 +90,7 @@ def verdict_of(folder: Path, lines: Lines) -> str:
         files["watch" if is_watch else "serializable" if kind_of(line) == "stale" else "operations"].append(line)
     for name, objects in files.items():
         (folder / "client-1" / f"{name}.json").write_bytes(msgspec.json.Encoder().encode_lines(objects))
-    compiled = judge_long(folder, Limits(), 0)
+    compiled = check_long_report(folder, Limits(), 0)
     try:
         judged = judge(read_report(folder, Limits()), Limits())
     except InvalidInput:
@@ -170,7 +170,7 @@ def test_edits(tmp_path: Path, seeds: list[int], each: int) -> None:
 @needs_recordings
 def test_edits_of_a_recorded_report(tmp_path: Path) -> None:
     """Only responses are edited: no oracle can order these operations, to tell which other requests would fit."""
-    paths = [path for name in ("operations", "serializable", "watch") for path in files_of(GIVEN, f"{name}.json")]
+    paths = [path for name in ("operations", "serializable", "watch") for path in find_client_files(GIVEN, f"{name}.json")]
     lines = [_recorded(each) for path in paths for each in read_objects(str(path), dict, Limits())]
     assert verdict_of(tmp_path, lines) == "holds"
     ignored = *TIMES, "ClientId", "Input", "Request", "Metadata", "member-id"

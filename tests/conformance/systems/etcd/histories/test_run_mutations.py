@@ -16,7 +16,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.recording import Recording
 from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import request_of, watch_request_of
+from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_watch_request
 from kubeproof.impl.store import Server
 from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outcomes, sample
 
@@ -70,22 +70,22 @@ def run_of(script: Iterable[tuple[str, dict[str, Any]]]) -> Lines:
     """The events of a Run, in which the reference store serves one request after the other."""
     file, server, clock = io.BytesIO(), Server.alone(), count()
     recording = Recording(file, "test", {}, lambda: next(clock))
-    stream = recording.stream("m1")
+    stream = recording.open_stream("m1")
     server.watches.open_stream(0)
     for op, req in script:
         if op in ("Watch", "Progress"):
             step = recorded.Progress() if op == "Progress" else msgspec.convert({"do": "create", "req": req}, recorded.Create)
-            watch_request = watch_request_of(step)
+            watch_request = convert_watch_request(step)
             assert watch_request is not None
-            stream.request(watch_request)
+            stream.write_request(watch_request)
             server.watches.request(0, watch_request)
         else:
-            request = request_of(msgspec.convert({"op": "Put" if op == "Lost" else op, "req": req}, recorded.Exchange))
+            request = convert_request(msgspec.convert({"op": "Put" if op == "Lost" else op, "req": req}, recorded.Exchange))
             client = recording.invoke("m1", request)
             response = server.answer(request, 0)
-            recording.returned(request, client, None if op == "Lost" else response)
+            recording.write_return(request, client, None if op == "Lost" else response)
         for each in server.watches.settle()[0]:
-            stream.response(each)
+            stream.write_response(each)
     return [json.loads(line) for line in file.getvalue().splitlines()[1:]]
 
 

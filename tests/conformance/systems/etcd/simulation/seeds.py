@@ -13,14 +13,14 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.etcd.simulation.bugs import Found
-from kubeproof.conformance.systems.etcd.simulation.plan import plan_of
+from kubeproof.conformance.systems.etcd.simulation.plan import make_plan
 from kubeproof.conformance.systems.etcd.simulation.simulate import run_into
 
 
 @cache
 def run(nodes: int, faults: str, seed: int, *bugs: str) -> Outcome:
     """Simulate a cluster."""
-    return run_into(plan_of(nodes, seed, [name for name in faults.split(",") if name], bugs), Limits(), None)
+    return run_into(make_plan(nodes, seed, [name for name in faults.split(",") if name], bugs), Limits(), None)
 
 
 def shown(row: Found) -> list[str]:

@@ -11,8 +11,8 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.simulation.bugs import FOUND, Found
-from kubeproof.conformance.systems.etcd.simulation.plan import FAULTS, Plan, plan_of
-from kubeproof.conformance.systems.etcd.simulation.rest import problems
+from kubeproof.conformance.systems.etcd.simulation.plan import FAULTS, Plan, make_plan
+from kubeproof.conformance.systems.etcd.simulation.rest import check_convergence
 from kubeproof.conformance.systems.etcd.simulation.simulate import remake, run_into
 from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.control_plane.cluster import API_SERVER, Cluster, Options
@@ -32,20 +32,20 @@ def verdict(plan: Plan) -> tuple[Verdict, str | None]:
 @pytest.mark.long
 @pytest.mark.parametrize("nodes", [1, 3, 5])
 def test_promises_are_kept(nodes: int) -> None:
-    assert verdict(plan_of(nodes, 3, ["all"])) == (Verdict.HOLDS, None)
+    assert verdict(make_plan(nodes, 3, ["all"])) == (Verdict.HOLDS, None)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("first", range(1, 10_000, 100))
 def test_many_clusters_keep_their_promises(first: int) -> None:
-    failed = [seed for seed in range(first, first + 100) if verdict(plan_of(3, seed, ["all"]))[0] is not Verdict.HOLDS]
+    failed = [seed for seed in range(first, first + 100) if verdict(make_plan(3, seed, ["all"]))[0] is not Verdict.HOLDS]
     assert failed == []
 
 
 @pytest.mark.long
 def test_a_run_is_repeated_and_checked(tmp_path: Path) -> None:
     """The same plan gives the same bytes, which `kubeproof check` judges in the same way."""
-    plan, written, again = plan_of(3, 1, [], ["keys_only_without_lease"]), io.BytesIO(), io.BytesIO()
+    plan, written, again = make_plan(3, 1, [], ["keys_only_without_lease"]), io.BytesIO(), io.BytesIO()
     outcome = run_into(plan, Limits(), written)
     repeat = remake(plan.options())
     assert repeat is not None
@@ -63,7 +63,7 @@ def test_a_run_is_repeated_and_checked(tmp_path: Path) -> None:
 )
 def test_wrong_parameters_are_named(given: dict[str, object], place: str) -> None:
     with pytest.raises(InvalidInput, match=f"^{place}: "):
-        plan_of(**given)  # type: ignore[arg-type]
+        make_plan(**given)  # type: ignore[arg-type]
 
 
 @pytest.mark.long
@@ -78,12 +78,12 @@ def test_members_that_differ_and_leases_that_stay() -> None:
     world = World(1)
     cluster = Cluster(world, Options(nodes=0, without=(API_SERVER,)), Unobserved())
     world.run(10_000)
-    assert [*problems(cluster.etcd, [])] == []
+    assert [*check_convergence(cluster.etcd, [])] == []
     stores = [each.member.server.kv for each in cluster.etcd if each.member]
     for number, store in enumerate(stores, 1):
         store.answer(LeaseGrantRequest(100, 7), 0)
         store.answer(PutRequest(b"a", b"", lease=7), 0)
-        found = {name for name, _ in problems(cluster.etcd, [])}
+        found = {name for name, _ in check_convergence(cluster.etcd, [])}
         assert found == {"leases_end"} | ({"members_agree"} if number < len(stores) else set())
 
 

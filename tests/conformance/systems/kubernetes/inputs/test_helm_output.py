@@ -50,7 +50,7 @@ OUTPUTS = {
 @pytest.mark.parametrize("name", OUTPUTS)
 def test_each_manifest_is_read_at_its_line(name, line_end):
     lines = OUTPUTS[name].split("\n")
-    found = [(each.value, each.origin.line_of("metadata", "name")) for each in read(line_end.join(lines))]
+    found = [(each.value, each.origin.find_line("metadata", "name")) for each in read(line_end.join(lines))]
     services = [{"apiVersion": "v1", "kind": "Service", "metadata": {"name": each}} for each in "ab"]
     assert found == [(each, lines.index(f"  name: {each['metadata']['name']}") + 1) for each in services]
 

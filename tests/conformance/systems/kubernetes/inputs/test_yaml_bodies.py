@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json
 
 BOMB = "x: &x0 [1, 2]\n" + "".join(f"x{n}: &x{n} [{','.join([f'*x{n - 1}'] * 9)}]\n" for n in range(1, 30))
 
@@ -22,7 +22,7 @@ BOMB = "x: &x0 [1, 2]\n" + "".join(f"x{n}: &x{n} [{','.join([f'*x{n - 1}'] * 9)}
     ],
 )  # fmt: skip
 def test_scalars(text: str, value: Any) -> None:
-    assert json.loads(as_json(f"a: {text}".encode())) == {"a": value}
+    assert json.loads(convert_to_json(f"a: {text}".encode())) == {"a": value}
 
 
 @pytest.mark.parametrize(
@@ -38,7 +38,7 @@ def test_scalars(text: str, value: Any) -> None:
     ],
 )
 def test_documents(text: str, converted: str) -> None:
-    assert as_json(text.encode()).decode() == converted
+    assert convert_to_json(text.encode()).decode() == converted
 
 
 @pytest.mark.parametrize(
@@ -56,4 +56,4 @@ def test_documents(text: str, converted: str) -> None:
 )  # fmt: skip
 def test_what_cannot_be_converted(text: str, problem: str) -> None:
     with pytest.raises(NotYaml, match=problem.replace("[", r"\[")):
-        as_json(text.encode())
+        convert_to_json(text.encode())

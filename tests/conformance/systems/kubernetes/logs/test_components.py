@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.time_axis import incident_lines, time_axis_of
+from kubeproof.conformance.report.time_axis import build_time_axis, format_incident_report
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, lines
@@ -271,9 +271,11 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
 
     (tmp_path / "watch").write_text(lines([event(7, "ADDED", "n1"), event(9, "MODIFIED", "n2")]))
     result = saved(tmp_path, {"a": [(1, ACQUIRES), (40, FAILS)], "b": [(20, ACQUIRES)]}, klog)
-    marks = [(lane["name"], mark) for lane in time_axis_of(result)["lanes"] for mark in lane["marks"] if mark["kind"] == "wrong"]
+    marks = [
+        (lane["name"], mark) for lane in build_time_axis(result)["lanes"] for mark in lane["marks"] if mark["kind"] == "wrong"
+    ]
     assert [(name, mark["line"]) for name, mark in marks] == [("a", 2), ("violations", 2)]
-    assert "23:59:39 bind_once: pod shop/web is on n1, and then on n2" in "\n".join(incident_lines(result))
+    assert "23:59:39 bind_once: pod shop/web is on n1, and then on n2" in "\n".join(format_incident_report(result))
 
 
 @pytest.mark.long
@@ -288,7 +290,7 @@ def test_a_write_counts_although_another_request_has_returned_its_version():
 def test_a_date_before_the_year_1_is_not_drawn(tmp_path):
     (tmp_path / "a.log").write_text(f"0001-01-01T00:00:00+01:00 {klog(BEGIN, ACQUIRES)}\n")
     result = saved(tmp_path, {"b": [(20, ACQUIRES)]}, klog)
-    assert incident_lines(result)[-2].startswith("23:59:50 b acquires")
+    assert format_incident_report(result)[-2].startswith("23:59:50 b acquires")
 
 
 def test_lines_without_times(tmp_path):

@@ -9,7 +9,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
@@ -31,7 +31,7 @@ def two_pods(write, history):
 @on("pods", by=SCHEDULER, when=BINDS, reads="nodes", source="nodes")
 def fast_disks(write, history):
     """A pod is bound to a node with a fast disk."""
-    disks = [labels(state.get("nodes", node_of(write.value))).get("disk") for state in history.recent("nodes")]
+    disks = [labels(state.get("nodes", node_of(write.value))).get("disk") for state in history.iter_recent_states("nodes")]
     return expect("ssd" in disks, "ssd", disks[0])
 
 
@@ -44,7 +44,7 @@ def no_deletion(_write, _history):
 def check(logs, files=(AUDIT,), rules=(two_pods, fast_disks), **options):
     texts = {name: "".join(json.dumps(line) + "\n" for line in lines) for name, lines in logs.files(*files).items()}
     recordings = [Recording(name, iter([text.encode()])) for name, text in texts.items()]
-    return judge_recordings(recordings, Limits(), rules=rules, **options)
+    return check_recordings(recordings, Limits(), rules=rules, **options)
 
 
 def verdict(logs, rule, files=(AUDIT,), **options):

@@ -14,7 +14,7 @@ from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export
-from kubeproof.conformance.systems.kubernetes.logs.readers.gke import audit_event_of
+from kubeproof.conformance.systems.kubernetes.logs.readers.gke import convert_gke_entry
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec
 from tests.recorded import TESTDATA, needs_recordings
 
@@ -108,7 +108,7 @@ def test_chunks_may_end_anywhere(size):
     events = [{"auditID": "é😀\\", "n": 12345, "is": True}] * 3
     text = json.dumps({"count": 123, "items": events}, ensure_ascii=size == 7).encode()
     export = Export("file", iter([text[at : at + size] for at in range(0, len(text), size)]))
-    assert [*map(json.loads, b"".join(export.blocks()).splitlines())] == events
+    assert [*map(json.loads, b"".join(export.generate_blocks()).splitlines())] == events
 
 
 def test_a_line_may_be_longer_than_the_limit(tmp_path, monkeypatch):
@@ -134,9 +134,9 @@ def test_damaged_exports(tmp_path, change, verdict, message):
 def test_what_may_be_a_dry_run_has_no_response_on_gke():
     entry, body = of_google(SOUND[2]), {"metadata": {"resourceVersion": "5"}}
     entry["protoPayload"] |= {"request": body, "response": body}
-    assert "responseObject" not in audit_event_of(entry)
+    assert "responseObject" not in convert_gke_entry(entry)
     entry["protoPayload"]["response"] = {"@type": "Lease", "metadata": {"resourceVersion": "6"}}
-    assert audit_event_of(entry)["responseObject"] == {"metadata": {"resourceVersion": "6"}}
+    assert convert_gke_entry(entry)["responseObject"] == {"metadata": {"resourceVersion": "6"}}
 
 
 @pytest.mark.parametrize("resources", [None, ("leases",)])

@@ -15,8 +15,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import compare
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Listing
-from kubeproof.conformance.systems.kubernetes.logs.facts.order import BATCH, Ordered
-from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import object_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import FACTS_PER_BATCH, ExternalSorter
+from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import parse_etcd_key
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
 from tests.recorded import TESTDATA, list_recorded, read_expected
 
@@ -108,7 +108,7 @@ def test_a_watch_that_lacks_an_event(tmp_path: Path, cut: Any, verdict: Verdict)
     ],
 )
 def test_keys_of_etcd(key: str, object_: tuple[str, str]) -> None:
-    assert object_of(key) == object_
+    assert parse_etcd_key(key) == object_
 
 
 @pytest.mark.parametrize(("uid", "fields"), [(b"u", []), (b"v", ["metadata.uid"])])
@@ -126,8 +126,8 @@ def test_an_item_or_metadata_is_compared_with_its_object(part: bytes, form: str,
 
 
 def test_order_of_facts_that_exceed_the_memory() -> None:
-    ordered = Ordered[Listing]("at", in_memory=60 * BATCH)
-    facts = [Listing(number * 7919 % 700, number, "pods", None) for number in range(10 * BATCH)]
+    ordered = ExternalSorter[Listing]("at", in_memory=60 * FACTS_PER_BATCH)
+    facts = [Listing(number * 7919 % 700, number, "pods", None) for number in range(10 * FACTS_PER_BATCH)]
     for begin in range(0, len(facts), 500):
         ordered.add(facts[begin : begin + 500])
     assert [fact for block in ordered for fact in block] == sorted(facts, key=lambda fact: fact.at)

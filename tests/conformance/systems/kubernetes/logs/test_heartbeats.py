@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs import judge
-from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.readers import audit
 from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, time
@@ -145,7 +145,7 @@ def test_all_rules_find_the_same(monkeypatch, fault, expected, pause):
     take = Heartbeats.take
 
     def check():
-        return judge_recordings([Recording("audit.log", iter([text]))], Limits())
+        return check_recordings([Recording("audit.log", iter([text]))], Limits())
 
     monkeypatch.setattr(Heartbeats, "take", lambda *arguments: taken.append(take(*arguments)) or taken[-1])
     short = check()

@@ -492,7 +492,7 @@ def test_memory_is_bounded_by_live_objects(monkeypatch):
 
     judges = []
     monkeypatch.setattr(history, "REMEMBERED", 40)
-    monkeypatch.setattr(check, "with_invariants", lambda result, judge, *_: judges.append(judge) or result)
+    monkeypatch.setattr(check, "add_invariant_verdicts", lambda result, judge, *_: judges.append(judge) or result)
     logs = Logs()
     for number in range(500):
         logs.write("admin", "pods", f"n{number}/a", spec={})

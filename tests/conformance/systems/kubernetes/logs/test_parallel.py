@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes as Actors
 from kubeproof.conformance.systems.kubernetes.logs.readers import exports, parallel, pieces
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journal, Servers
-from kubeproof.conformance.workers.processes import Processes, processes
+from kubeproof.conformance.workers.processes import Processes, make_local_executor
 from tests.conformance.systems.kubernetes.logs.test_exports import ENVELOPES, election, lines, without_bodies
 from tests.recorded import TESTDATA, needs_recordings
 
@@ -49,7 +49,7 @@ def adopted(monkeypatch):
     monkeypatch.setattr(check, "FEW_EVENTS", 0)
     monkeypatch.setattr(pieces, "PIECE_BYTES", 3000)
     monkeypatch.setattr(ndjson, "BLOCK_BYTES", 2000)
-    monkeypatch.setattr(exports, "BATCH", 2)
+    monkeypatch.setattr(exports, "EVENTS_PER_BLOCK", 2)
     return counts
 
 
@@ -143,7 +143,7 @@ def test_a_short_log_starts_no_worker(tmp_path, monkeypatch, pack):
 @pytest.mark.usefixtures("adopted")
 def test_a_worker_checks_by_itself(tmp_path):
     path = str(save(tmp_path, TEXT))
-    [result] = processes(2).over(lambda path: check_file(path, None, Limits(), jobs=2), [path], lambda: None)
+    [result] = make_local_executor(2).map_unordered(lambda path: check_file(path, None, Limits(), jobs=2), [path], lambda: None)
     assert result.message == check_both_ways(path).message
 
 

@@ -11,12 +11,12 @@ import pytest
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from tests.recorded import TESTDATA, needs_recordings
 
 GIVEN = TESTDATA / "kubernetes" / "baseline"
-RULES = {rule.id for rule in rules_for_logs()}
+RULES = {rule.id for rule in select_rules_for_logs()}
 SERVERS = "a1", "a2", "a3"
 pytestmark = needs_recordings
 
@@ -30,7 +30,7 @@ def audit_logs(servers=SERVERS):
 
 
 def check(files, jobs=1):
-    return judge_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits(), jobs=jobs)
+    return check_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits(), jobs=jobs)
 
 
 def without_surge(files):

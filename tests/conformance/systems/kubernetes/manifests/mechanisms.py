@@ -10,7 +10,7 @@ import yaml
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_ending
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
@@ -74,4 +74,4 @@ def explain(objects: Sequence[Json], event: str, name: str, **options: Any) -> t
     outcomes = explore(problem, [event]).outcomes
     found = next(each for each in outcomes[0].counterexamples if each.violation.property == name)
     suggestions = Adviser(problem, outcomes, Limits()).suggest(found, str)[0]
-    return "\n".join([found.violation.message, *ending(found)]), [each.what for each in suggestions]
+    return "\n".join([found.violation.message, *describe_ending(found)]), [each.what for each in suggestions]

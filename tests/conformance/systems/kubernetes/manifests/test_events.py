@@ -18,10 +18,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
-from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, GONE, NOWHERE, Host, Hosts, PodChange, State
+from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, NO_POD, NOWHERE, Host, Hosts, PodChange, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.workers.processes import processes
+from kubeproof.conformance.workers.processes import make_local_executor
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.recorded import TESTDATA, needs_recordings
 from tests.timing import expire_after
@@ -199,7 +199,7 @@ def test_invariants_hold_always_or_at_rest() -> None:
         Invariant("few_at_rest", 'objects("pods").size() <= 2', is_eventual=True),
         Invariant("ready", 'objects("deployments")[0].status.availableReplicas >= 2'),
     )
-    invariants = tuple(each.resolved(READABLE) for each in given)
+    invariants = tuple(each.resolve(READABLE) for each in given)
     found = outcome(Problem((*b.nodes(2), b.workload("web", 2)), invariants=invariants), "rollout").properties
     assert [found[each.name] for each in invariants] == ["violated", "holds", "holds"]
 
@@ -240,13 +240,13 @@ def test_copies_of_pods_add_up_in_a_quota(copies, is_exceeded):
 
 def test_many_changes_at_once_equal_the_single_ones():
     hosts = Hosts()
-    changes = [PodChange(None, NOWHERE, GONE, NOWHERE, number % 7) for number in range(200)]
+    changes = [PodChange(None, NOWHERE, NO_POD, NOWHERE, number % 7) for number in range(200)]
     changes += [PodChange(None, NOWHERE, number % 7, number % 2, 32 + number % 3) for number in range(90)]
-    changes += [PodChange(None, 0, 32, 0, GONE), PodChange(None, 1, 33, 1, 34)]
+    changes += [PodChange(None, 0, 32, 0, NO_POD), PodChange(None, 1, 33, 1, 34)]
     first = one_by_one = State((0, 0, hosts.numbers[Host(DEAD, (5,), (1,))]), (3,), (), ())
     for each in changes:
-        one_by_one = hosts.changed(one_by_one, [each])
-    assert hosts.changed(first, changes) == one_by_one
+        one_by_one = hosts.apply(one_by_one, [each])
+    assert hosts.apply(first, changes) == one_by_one
 
 
 def test_an_event_has_a_bounded_number_of_parts():
@@ -273,7 +273,7 @@ def test_a_step_that_is_not_possible_does_not_replay() -> None:
 
 def test_other_processes_find_the_same() -> None:
     problem = Problem((*dump(True), b.workload("db", 2, "StatefulSet")))
-    results = [explore(problem, ["drain"], executor=processes(count)).outcomes[0] for count in (1, 2)]
+    results = [explore(problem, ["drain"], executor=make_local_executor(count)).outcomes[0] for count in (1, 2)]
     assert (results[0].properties, results[0].counterexamples) == (results[1].properties, results[1].counterexamples)
     assert len(pickle.loads(pickle.dumps(Examiner(problem, Limits(), ALL))).cluster.inventory.workloads) == 2
 

@@ -11,7 +11,7 @@ import yaml
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
@@ -103,8 +103,8 @@ def test_all_forms_give_the_same_objects(read, form):
 def test_fields_keep_their_lines(read, text):
     origin, lines = read(text).origins[REF], ["", *text.split("\n")]
     assert "apps/v1" in lines[origin.line]
-    assert "replicas" in lines[origin.line_of("spec", "replicas")]
-    assert "image" in lines[origin.line_of("spec", "template", "spec", "containers", 0, "image", "absent")]
+    assert "replicas" in lines[origin.find_line("spec", "replicas")]
+    assert "image" in lines[origin.find_line("spec", "template", "spec", "containers", 0, "image", "absent")]
 
 
 @pytest.mark.parametrize(
@@ -305,14 +305,14 @@ def annotated(text, name="kubeproof.io/accept"):
 
 
 def test_accepted_violations(read):
-    entry = configured(Accept(property="drain_ends", object="deploy/db", reason="by hand"), "kubeproof.toml", 1)
+    entry = parse_configured(Accept(property="drain_ends", object="deploy/db", reason="by hand"), "kubeproof.toml", 1)
     inputs = read(annotated("available on zone_loss: one zone: cheaper\n\npods_placed: it waits\n"), accepted=[entry])
     other = Ref("Deployment", "shop", "db")
-    assert inputs.reason_to_accept("available", "zone_loss", [other, REF]) == "one zone: cheaper"
-    assert inputs.reason_to_accept("pods_placed", "drain", [REF]) == "it waits"
-    assert inputs.reason_to_accept("drain_ends", "drain", [other]) == "by hand"
+    assert inputs.find_acceptance_reason("available", "zone_loss", [other, REF]) == "one zone: cheaper"
+    assert inputs.find_acceptance_reason("pods_placed", "drain", [REF]) == "it waits"
+    assert inputs.find_acceptance_reason("drain_ends", "drain", [other]) == "by hand"
     for violation in ("available", "drain", [REF]), ("pods_placed", "drain", [other]), ("drain_ends", "drain", [REF]):
-        assert inputs.reason_to_accept(*violation) is None
+        assert inputs.find_acceptance_reason(*violation) is None
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.properties import AT_REST
+from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.systems.kubernetes.manifests import builders as b
@@ -103,7 +103,7 @@ def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
         event = random.choice(EVENTS[1:])
         expected = findings(problem, event, NONE)
     [outcome] = explore(problem, [event], reductions=ALL, effort=100_000).outcomes
-    unchecked = [name for name in AT_REST if outcome.is_blocked and outcome.properties.get(name) == "holds"]
+    unchecked = [name for name in OF_CONVERGED_STATES if outcome.is_blocked and outcome.properties.get(name) == "holds"]
     assert findings(problem, event, ALL, unchecked) == (findings(problem, event, NONE, unchecked) if unchecked else expected)
 
 

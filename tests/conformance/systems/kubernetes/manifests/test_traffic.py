@@ -7,7 +7,7 @@ import yaml
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
+from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
@@ -80,4 +80,4 @@ def test_the_patch_of_a_container_has_only_its_name_and_the_handler(tmp_path, ha
 
 def test_an_unknown_hazard_is_invalid():
     with pytest.raises(InvalidInput, match="no_pre_stop"):
-        results_of(Settings(files=["shop.yaml"], forbid=["no_prestop"]), Limits())
+        check_applications(Settings(files=["shop.yaml"], forbid=["no_prestop"]), Limits())

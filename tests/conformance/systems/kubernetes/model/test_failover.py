@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.scenarios.coverage import dropped_steps
+from kubeproof.conformance.scenarios.coverage import count_dropped_steps
 from kubeproof.conformance.systems.kubernetes.model.api import Stored
 from kubeproof.conformance.systems.kubernetes.model.failover import informers
 from tests.conformance.explore.random_systems import naive
@@ -70,14 +70,14 @@ def test_default_bounds_let_two_schedulers_overcommit_a_node() -> None:
     assert explored(**settings).witnessed["overcommitted_node"] == 8
     narrow = explored(**settings, lag=2)
     assert "overcommitted_node" not in narrow.witnessed
-    assert dropped_steps(narrow)["lag"]
+    assert count_dropped_steps(narrow)["lag"]
 
 
 @pytest.mark.parametrize("every_order", [False, True])
 def test_the_lag_is_reported_until_it_restricts_nothing(every_order: bool) -> None:
     settings = {"masters": 1, "nodes": 1, "fault": "none", "every_order": every_order}
-    assert dropped_steps(explored(**settings, lag=1))["lag"]
-    assert not dropped_steps(explored(**settings, lag=4))["lag"]
+    assert count_dropped_steps(explored(**settings, lag=1))["lag"]
+    assert not count_dropped_steps(explored(**settings, lag=4))["lag"]
 
 
 @pytest.mark.long

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import requiring
+from kubeproof.conformance.run.properties import require_properties
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
 from kubeproof.conformance.scenarios.replay import replay
@@ -74,7 +74,7 @@ def test_what_kubernetes_does_not_guarantee_never_holds(guarantee, workload, rem
     result = explore("failover", settings, Limits())
     assert result.verdict is Verdict.HOLDS
     assert guarantee not in result.details["properties"]
-    required = requiring(result, [guarantee])
+    required = require_properties(result, [guarantee])
     assert required.verdict is Verdict.UNKNOWN
     assert "Kubernetes does not guarantee it" in required.message
     assert explore("failover", [*settings, remedy], Limits()).details["properties"][guarantee] == "holds"

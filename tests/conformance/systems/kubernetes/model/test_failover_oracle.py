@@ -14,11 +14,18 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.liveness import NotReached
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model import model as small_clusters
-from kubeproof.conformance.systems.kubernetes.model.cluster import Cluster, Promise
-from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import watching
+from kubeproof.conformance.systems.kubernetes.model.cluster import Cluster, ClusterProperty
+from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import restrict_watches
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, WORKLOADS, StatefulSetWithClaims
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, TEMPLATE, new, report
+from kubeproof.conformance.systems.kubernetes.model.objects import (
+    ACCOUNT,
+    DEFAULT,
+    LABELS,
+    TEMPLATE,
+    create_object,
+    report_running,
+)
 from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK
 from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, PODS, REPLICA_SETS, STATEFUL_SETS
@@ -38,22 +45,22 @@ def run(controller, **settings):
 
 
 def pod(name, **metadata):
-    return new(PODS, name, metadata={"labels": LABELS, **metadata}, spec=TEMPLATE["spec"])
+    return create_object(PODS, name, metadata={"labels": LABELS, **metadata}, spec=TEMPLATE["spec"])
 
 
 def missing_pod(is_control):
     """The claim still belongs to the pod that a scale-down has removed. A user stands in for those who delete it."""
     workload = WORKLOADS["statefulset-claims"]
     owner = {"apiVersion": "v1", "kind": "Pod", "name": "web-0", "uid": "removed"}
-    storage = workload.spec(0)["volumeClaimTemplates"][0]["spec"]
-    claim = new(PERSISTENT_VOLUME_CLAIMS, "data-web-0", metadata={"ownerReferences": [owner]}, spec=storage)
+    storage = workload.make_spec(0)["volumeClaimTemplates"][0]["spec"]
+    claim = create_object(PERSISTENT_VOLUME_CLAIMS, "data-web-0", metadata={"ownerReferences": [owner]}, spec=storage)
     path = PERSISTENT_VOLUME_CLAIMS.path(DEFAULT, "data-web-0")
     setup = ACCOUNT, *workload.create(1), claim, send("DELETE", path)
     programs = {
         "manager": run(stateful_set(AS_RELEASED, Fixes(retries_stale_claims=is_control))),
         "protection": User((send("PATCH", path, {"metadata": {"finalizers": None}}),)),
     }
-    return Cluster(Promise("hazard", "", lambda view, _: bool(view.all("pods")), is_goal=True), programs, setup)
+    return Cluster(ClusterProperty("hazard", "", lambda view, _: bool(view.all("pods")), is_goal=True), programs, setup)
 
 
 def deleted_claim(is_control):
@@ -62,7 +69,7 @@ def deleted_claim(is_control):
 
     manager = run(stateful_set(AS_RELEASED), lag=2)
     programs = {"manager": manager, "user": User((SCALE_UP,))} | ({} if is_control else {"former": manager})
-    return Cluster(Promise("hazard", "", has_no_owner), programs, (ACCOUNT, *StatefulSetWithClaims("Delete").create(0)))
+    return Cluster(ClusterProperty("hazard", "", has_no_owner), programs, (ACCOUNT, *StatefulSetWithClaims("Delete").create(0)))
 
 
 def exceeded_budget(is_control):
@@ -73,12 +80,12 @@ def exceeded_budget(is_control):
     def has_a_pod(view, _):
         return not all(map(is_deleted, view.all("pods")))
 
-    budget = new(POD_DISRUPTION_BUDGETS, NAME, spec={"minAvailable": 1, "selector": {"matchLabels": LABELS}})
-    manager = run(watching(DISRUPTION, PODS, POD_DISRUPTION_BUDGETS), has_clock=True, lag=3)
+    budget = create_object(POD_DISRUPTION_BUDGETS, NAME, spec={"minAvailable": 1, "selector": {"matchLabels": LABELS}})
+    manager = run(restrict_watches(DISRUPTION, PODS, POD_DISRUPTION_BUDGETS), has_clock=True, lag=3)
     user = User((evict("a"), evict("b")), has_clock=True, is_patient=True)
     programs = {CLOCK: Clock(1), "manager": manager, "user": user} | ({} if is_control else {"former": manager})
-    setup = ACCOUNT, pod("a"), report("a"), pod("b"), report("b"), budget
-    return Cluster(Promise("hazard", "", has_a_pod), programs, setup, {"time": 0})
+    setup = ACCOUNT, pod("a"), report_running("a"), pod("b"), report_running("b"), budget
+    return Cluster(ClusterProperty("hazard", "", has_a_pod), programs, setup, {"time": 0})
 
 
 def collected(policy, is_control):
@@ -97,8 +104,10 @@ def collected(policy, is_control):
             return True
         return bool(view.all("pods")) if policy == "Orphan" else bool(view.all("replicasets") or not view.all("pods"))
 
-    programs = {"manager": run(watching(garbage_collector(AS_RELEASED), PODS, REPLICA_SETS)), "user": User(requests)}
-    return Cluster(Promise("hazard", "", follows_the_policy), programs, (ACCOUNT, *creations) if is_control else (ACCOUNT,))
+    programs = {"manager": run(restrict_watches(garbage_collector(AS_RELEASED), PODS, REPLICA_SETS)), "user": User(requests)}
+    return Cluster(
+        ClusterProperty("hazard", "", follows_the_policy), programs, (ACCOUNT, *creations) if is_control else (ACCOUNT,)
+    )
 
 
 CLUSTERS = {

@@ -11,7 +11,7 @@ from kubeproof.conformance.explore.explorer import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.refine import map_for, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.model.failover import components, model
 from kubeproof.impl.client.controller import Failed
 from kubeproof.impl.client.requests import REPLICA_SETS, create
@@ -25,7 +25,7 @@ def reasons(*specifications: str, **settings: Any) -> set[str]:
     exploration = WholeExploration(made := model(**{"workload": "replicaset", "fault": "none"} | settings), Limits())
     with suppress(Broken):
         exploration.run()
-    found = [refine(map_for(name, made), made, exploration.taken_steps()) for name in specifications]
+    found = [refine(find_refinement_map(name, made), made, exploration.taken_steps()) for name in specifications]
     return {each.why.reason for refined in found for each in refined.refused}
 
 
@@ -51,7 +51,7 @@ def test_a_bug_is_rejected(specification: str, bug: str, settings: dict[str, Any
 
 def test_a_scheduler_that_ignores_other_pods_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not reasons("scheduling", replicas=2, delays=0)
-    monkeypatch.setattr(components, "placed", lambda _: None)
+    monkeypatch.setattr(components, "reduce_to_placement", lambda _: None)
     assert reasons("scheduling", replicas=2, delays=0) == {"assume.fits"}
 
 
@@ -109,4 +109,4 @@ def test_larger_clusters_refine(specifications: tuple[str, ...], settings: dict[
 )
 def test_what_a_specification_does_not_cover_is_named(specification: str, settings: dict[str, Any], problem: str) -> None:
     with pytest.raises(InvalidInput, match=problem):
-        map_for(specification, model(**{"workload": "replicaset"} | settings))
+        find_refinement_map(specification, model(**{"workload": "replicaset"} | settings))

@@ -14,13 +14,13 @@ from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.graph import Way
-from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
-from kubeproof.conformance.scenarios.recorded import sentences
+from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import model, reductions, scopes, server, syncs, system
@@ -101,24 +101,24 @@ def test_symmetry_changes_no_shortest_path(workload: str) -> None:
     ],
 )
 def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    without_counted, without_availability = reductions.without_counted, reductions.without_availability
+    without_counted, without_availability = reductions.drop_counted_pods, reductions.drop_availability
     monkeypatch.setattr(system, "WITH_SHORTCUTS", ())
 
     def outcome() -> tuple[object, set[object], int]:
-        server._item_of.cache_clear()
-        syncs.concerned.cache_clear()
+        server._intern_request.cache_clear()
+        syncs.select_relevant.cache_clear()
         found = explored(**settings, lag=9)
         states = {step.state for _, _, _, step in found.taken_steps() if isinstance(step.state, State)}
         shapes = {tuple(sorted(without_availability(item).shape for item in without_counted([*each.items]))) for each in states}
         return found.witnessed, {*shapes}, len(states)
 
     with monkeypatch.context() as patched:
-        patched.setattr(reductions, "without_counted", lambda items: items)
+        patched.setattr(reductions, "drop_counted_pods", lambda items: items)
         patched.setattr(reductions, "matters_in_a_cache", lambda _: True)
-        patched.setattr(reductions, "essential", lambda body: body)
+        patched.setattr(reductions, "drop_unread_counts", lambda body: body)
         patched.setattr(reductions, "is_futile", lambda *_: False)
-        patched.setattr(reductions, "decides_alone", lambda *_: False)
-        patched.setattr(reductions, "without_availability", lambda item: item)
+        patched.setattr(reductions, "depends_only_on_cache", lambda *_: False)
+        patched.setattr(reductions, "drop_availability", lambda item: item)
         *plain, many = outcome()
     *reduced, few = outcome()
     assert reduced == plain
@@ -178,12 +178,12 @@ def test_a_controller_that_creates_too_many_pods_is_found_with_shortcuts() -> No
 
 def test_a_step_names_the_removal_that_follows_it() -> None:
     made = model(workload="replicaset", fault="node", delays=0, deletions=1)
-    state, way = first_state(made), Way()
+    state, way = make_initial_state(made), Way()
     for name in ("sync", "sync", "sync", "delete pod"):
-        way.append(next(each for each in successors(made, state) if each[0].name == name))
+        way.append(next(each for each in generate_successors(made, state) if each[0].name == name))
         state = way[-1][1]
     removal = "; then the kubelet on node-0 stops the containers of pod web-1"
-    assert sentences(made, way)[-1].startswith(f"4. a user deletes pod web-1{removal}")
+    assert describe_steps(made, way)[-1].startswith(f"4. a user deletes pod web-1{removal}")
 
 
 @pytest.mark.long
@@ -204,7 +204,7 @@ def test_components_need_no_more_than_they_are_shown(settings: dict[str, Any], m
         return {(state, step.state) for _, state, _, step in explored(**settings).taken_steps()}
 
     found = steps()
-    for name in ("of_workloads", "of_cluster", "of_control_plane", "of_node"):
+    for name in ("select_for_workloads", "select_for_cluster", "select_for_control_plane", "select_for_node"):
         monkeypatch.setattr(scopes, name, lambda items, *_: items)
     assert steps() == found
 
@@ -236,7 +236,7 @@ def test_without_delays_a_surplus_pod_is_beyond_the_bounds() -> None:
 def test_hazards_are_reported_with_runs_that_replay() -> None:
     result = explore("failover", ["fault=pause", "deletions=0"], Limits())
     assert result.verdict is Verdict.HOLDS
-    assert exploration_lines(result)[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
+    assert format_exploration(result)[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
     sarif, junit = io.BytesIO(), io.BytesIO()
     write_sarif(sarif, [result])
     write_junit(junit, [result])

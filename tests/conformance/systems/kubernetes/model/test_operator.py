@@ -282,7 +282,7 @@ def histories(reconcile, changes, made=()):
     left, waits = list(changes), list(made)
 
     def serve(*change):
-        response = server.handle(send(*change).request())
+        response = server.handle(send(*change).to_request())
         return response.code, json.loads(json.dumps(response.body))
 
     def request(*change):
@@ -327,7 +327,7 @@ def test_the_reference_alone_agrees(reconcile, pods):
     server.handle(create("/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}}))
 
     def request(method, path, value=None):
-        answer = server.handle(send(method, path, value).request())
+        answer = server.handle(send(method, path, value).to_request())
         return answer.code, json.loads(json.dumps(answer.body))
 
     def interrupted(method, path, value=None):

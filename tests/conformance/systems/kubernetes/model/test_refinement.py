@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import pytest
 
-from kubeproof.conformance.catalogue import map_of, model_of
+from kubeproof.conformance.catalogue import load_first_mapping, load_model_factory
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.refinement.inductive import hold_in_every_state
 from kubeproof.conformance.run.limits import Limits
@@ -37,7 +37,7 @@ from kubeproof.impl.controllers import deployment
 )
 @pytest.mark.slow
 def test_explored_steps_refine_the_specification(specification, cluster, actions):
-    model, mapping = model_of("control-plane")(cluster=cluster), map_of(specification)
+    model, mapping = load_model_factory("control-plane")(cluster=cluster), load_first_mapping(specification)
     exploration = Exploration(model, Limits())
     exploration.run()
     taken = tuple(exploration.taken_steps())
@@ -56,7 +56,7 @@ def test_explored_steps_refine_the_specification(specification, cluster, actions
     ],
 )
 def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, bug, guard):
-    model, mapping = model_of("control-plane")(cluster=cluster, bugs=[bug]), map_of(specification)
+    model, mapping = load_model_factory("control-plane")(cluster=cluster, bugs=[bug]), load_first_mapping(specification)
     exploration = Exploration(model, Limits())
     with suppress(Broken):
         exploration.run()
@@ -65,11 +65,11 @@ def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, b
 
 
 def find_reasons_of_cloud(cluster):
-    model = model_of("control-plane")(cluster=cluster)
+    model = load_model_factory("control-plane")(cluster=cluster)
     exploration = Exploration(model, Limits())
     with suppress(Broken):
         exploration.run()
-    return {each.why.reason for each in refine(map_of("cloud"), model, exploration.taken_steps()).refused}
+    return {each.why.reason for each in refine(load_first_mapping("cloud"), model, exploration.taken_steps()).refused}
 
 
 def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkeypatch):
@@ -88,7 +88,7 @@ def test_the_removal_of_a_finalizer_is_rejected_if_the_cloud_keeps_the_load_bala
 @pytest.mark.long
 def test_a_deployment_that_takes_wanted_pods_for_available_ones_is_rejected(monkeypatch):
     monkeypatch.setattr(deployment, "available", deployment.size)
-    model, mapping = model_of("control-plane")(cluster="rolling-update"), map_of("availability")
+    model, mapping = load_model_factory("control-plane")(cluster="rolling-update"), load_first_mapping("availability")
     exploration = Exploration(model, Limits())
     with pytest.raises(Broken, match="enough_are_available"):
         exploration.run()

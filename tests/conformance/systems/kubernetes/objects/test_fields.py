@@ -14,12 +14,12 @@ NODE = {"metadata": {"name": "a", "labels": {"cores": "8", "zone": "x"}}}
     [(None, 0), (2, 2), ("0.5", "1/2"), ("250m", "1/4"), ("5u", "1/200000"), ("1.5Ki", 1536), ("2k", 2000), ("12e3", 12_000)],
 )
 def test_each_form_of_quantity_is_read(quantity, value):
-    assert fields.amount(quantity) == Fraction(value)
+    assert fields.parse_amount(quantity) == Fraction(value)
 
 
 def test_a_wrong_quantity_is_named():
     with pytest.raises(ValueError, match="got '1 GB'"):
-        fields.amount("1 GB")
+        fields.parse_amount("1 GB")
 
 
 @pytest.mark.parametrize(
@@ -36,7 +36,7 @@ def test_a_wrong_quantity_is_named():
     ],
 )
 def test_terms_of_node_selectors(term, matches):
-    assert fields.is_among(NODE, {"nodeSelectorTerms": [term]}) == matches
+    assert fields.matches_node_terms(NODE, {"nodeSelectorTerms": [term]}) == matches
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_terms_of_node_selectors(term, matches):
 )
 def test_tolerations(toleration, matches):
     taint = {"key": "sla", "value": "950", "effect": "NoSchedule"}
-    assert bool(fields.tolerations({"spec": {"tolerations": [toleration]}}, taint)) == matches
+    assert bool(fields.find_tolerations({"spec": {"tolerations": [toleration]}}, taint)) == matches
 
 
 @pytest.mark.parametrize("spec", [None, "text", ["a"], {"nodeName": {"a": 1}}])

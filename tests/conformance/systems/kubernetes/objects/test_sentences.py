@@ -7,7 +7,14 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, counted, numbered, of_change, of_request, sentence
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    Clause,
+    compose_sentence,
+    describe_object_change,
+    describe_write_request,
+    format_count,
+    number_sentences,
+)
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests
@@ -39,9 +46,11 @@ def server() -> Alone:
 
 def said(server: Alone, request: Request) -> str:
     before = server.handle(requests.get(request.path.removesuffix("/status")))
-    write = of_request(request, server.handle(request), before.body if before.code == 200 and request.method != "POST" else None)
+    write = describe_write_request(
+        request, server.handle(request), before.body if before.code == 200 and request.method != "POST" else None
+    )
     assert write is not None
-    return sentence("it", [write]).removeprefix("it ")
+    return compose_sentence("it", [write]).removeprefix("it ")
 
 
 @pytest.mark.parametrize(
@@ -83,14 +92,14 @@ def test_a_rejected_eviction_names_the_budget(server: Alone) -> None:
 
 
 def test_a_read_is_no_write() -> None:
-    assert of_request(requests.get(POD)) is None
+    assert describe_write_request(requests.get(POD)) is None
 
 
 def test_a_custom_resource_has_the_kind_of_its_body_or_its_plural() -> None:
     path = "/apis/example.com/v1/namespaces/default/databases"
     created = requests.create(path, {"kind": "Database", "metadata": {"generateName": "db-"}})
-    assert of_request(created) == Clause("create", "Database db-*")
-    assert of_request(Request("PATCH", f"{path}/db", body=b"[]"), Response(500, "no")) == Clause(
+    assert describe_write_request(created) == Clause("create", "Database db-*")
+    assert describe_write_request(Request("PATCH", f"{path}/db", body=b"[]"), Response(500, "no")) == Clause(
         "update", "databases db", rejection="status 500"
     )
 
@@ -118,15 +127,15 @@ def value(kind: str, metadata: dict[str, Any] | None = None, **spec: Any) -> dic
     ],
 )
 def test_a_change_is_worded(before: dict[str, Any], after: dict[str, Any] | None, text: str) -> None:
-    assert sentence("it", [of_change(before, after)]) == f"it {text}"
+    assert compose_sentence("it", [describe_object_change(before, after)]) == f"it {text}"
 
 
 def test_a_sentence_has_all_writes() -> None:
     writes = [Clause("create", "pod a"), Clause("create", "pod b"), Clause("apply", "NetworkPolicy c"), Clause("create", "pod d")]
-    assert sentence("it", writes) == "it creates pods a and b, applies NetworkPolicy c, creates pod d"
-    assert sentence("it", []) == "it writes nothing"
+    assert compose_sentence("it", writes) == "it creates pods a and b, applies NetworkPolicy c, creates pod d"
+    assert compose_sentence("it", []) == "it writes nothing"
 
 
 def test_numbers() -> None:
-    assert numbered("abcdefghij")[::9] == [" 1. a", "10. j"]
-    assert [counted(1, "pod"), counted(0, "NetworkPolicy")] == ["1 pod", "0 NetworkPolicies"]
+    assert number_sentences("abcdefghij")[::9] == [" 1. a", "10. j"]
+    assert [format_count(1, "pod"), format_count(0, "NetworkPolicy")] == ["1 pod", "0 NetworkPolicies"]

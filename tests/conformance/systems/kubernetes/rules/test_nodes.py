@@ -52,7 +52,7 @@ def test_a_toleration_is_checked_although_the_taint_is_older_than_any_cache(tole
     toleration = {"operator": "Exists"} | ({"tolerationSeconds": tolerated_s} if tolerated_s else {})
     history = history_of(node(), pod(tolerations=[toleration]))
     put(history, node(taints=[UNREACHABLE]), ago_s=60)
-    write = put(history, changed(pod(tolerations=[toleration]), metadata=TERMINATING), nodes.NODES, 0)
+    write = put(history, changed(pod(tolerations=[toleration]), metadata=TERMINATING), nodes.NODE_CONTROLLER, 0)
     assert bool(nodes.evicted_for_a_taint.holds(write, history)) is is_kept
 
 
@@ -61,14 +61,14 @@ def test_only_a_stale_cache_justifies_an_eviction_for_a_removed_taint(ago_s, is_
     history = history_of(node(taints=[UNREACHABLE]), pod())
     put(history, node(), ago_s=ago_s)
     put(history, make("Secret", "later"), ago_s=0)
-    write = put(history, changed(pod(), metadata=TERMINATING), nodes.NODES, 0)
+    write = put(history, changed(pod(), metadata=TERMINATING), nodes.NODE_CONTROLLER, 0)
     assert bool(nodes.evicted_for_a_taint.holds(write, history)) is is_kept
 
 
 @pytest.mark.parametrize(("key", "is_kept"), [("maintenance", True), (UNREACHABLE["key"], False)])
 def test_only_an_administrator_evicts_pods_in_an_outage(key, is_kept):
     history = history_of(node(ready="Unknown", taints=[UNREACHABLE | {"key": key}]), pod())
-    write = put(history, changed(pod(), metadata=TERMINATING), nodes.NODES, 0)
+    write = put(history, changed(pod(), metadata=TERMINATING), nodes.NODE_CONTROLLER, 0)
     assert bool(nodes.outage_evicts_nobody.holds(write, history)) is is_kept
 
 
@@ -94,15 +94,15 @@ def test_a_terminating_pod_of_a_deleted_node_is_collected():
 @pytest.mark.parametrize(("ago_s", "is_kept"), [(40, False), (51, True)])
 def test_a_renewal_postpones_the_end_of_the_grace_period(ago_s, is_kept):
     history = history_of(node(), make("Lease", "n", {"namespace": "kube-node-lease"}, spec={"renewTime": timestamp(-ago_s)}))
-    write = put(history, node(ready="Unknown"), nodes.NODES, 0)
+    write = put(history, node(ready="Unknown"), nodes.NODE_CONTROLLER, 0)
     assert bool(nodes.only_silent_nodes_are_unknown.holds(write, history)) is is_kept
 
 
-@pytest.mark.parametrize(("first", "is_kept"), [("alice", True), (nodes.NODES, False)])
+@pytest.mark.parametrize(("first", "is_kept"), [("alice", True), (nodes.NODE_CONTROLLER, False)])
 def test_the_allocator_knows_at_least_its_own_ranges(first, is_kept):
     history = history_of(node("a"), node("b"))
     put(history, node("a", podCIDRs=["fd00:1::/64", "10.0.0.0/23"]), first, 1)
-    write = put(history, node("b", podCIDRs=["10.0.1.0/24"]), nodes.NODES, 0)
+    write = put(history, node("b", podCIDRs=["10.0.1.0/24"]), nodes.NODE_CONTROLLER, 0)
     assert bool(nodes.ranges_are_disjoint.holds(write, history)) is is_kept
 
 
@@ -128,5 +128,5 @@ def test_a_node_without_a_provider_id_has_the_instance_of_its_name(is_new):
     history = history_of(node(ready="Unknown"), cloud=Cloud(Resources((Instance("n", "demo://1"),))))
     if is_new:
         history.cloud.state = history.cloud.state._replace(past=((NOW, Resources()),))
-    write = remove(history, node(ready="Unknown"), nodes.NODES)
+    write = remove(history, node(ready="Unknown"), nodes.NODE_CONTROLLER)
     assert bool(cloud.nodes_with_instances_stay.holds(write, history)) is is_new

@@ -5,9 +5,9 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
 
-CHECKER = Checker(rule for rule in rules_with() if SCHEDULER in rule.actors)
+CHECKER = Checker(rule for rule in select_rules_with() if SCHEDULER in rule.actors)
 WEB = {"labelSelector": {"matchLabels": {"app": "web"}}}
 
 

@@ -6,10 +6,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, na
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules import identities, replicas
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
 
-CHECKER = Checker(rule for rule in rules_with() if rule.id in vars(replicas) | vars(identities))
+CHECKER = Checker(rule for rule in select_rules_with() if rule.id in vars(replicas) | vars(identities))
 REPLICATOR, LEGACY, DEPLOYER, STATEFUL, DAEMONS, *_ = WORKLOADS
 READY = {"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": "1970-01-01T00:01:40Z"}]}
 
@@ -52,7 +52,7 @@ class Cluster:
         return self.last
 
     def get(self, value):
-        return self.history.objects.with_uid(uid(value).partition("/")[0], uid(value))
+        return self.history.objects.get_by_uid(uid(value).partition("/")[0], uid(value))
 
     def update(self, actor, value, **parts):
         old = self.get(value)

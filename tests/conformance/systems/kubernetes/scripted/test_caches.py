@@ -2,10 +2,10 @@
 
 import pytest
 
-from kubeproof.conformance.catalogue import model_of
+from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.scenarios.refine import map_for, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.scripted.objects import new_image, scale
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Decide, Delay, Fail, patch
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
@@ -29,10 +29,10 @@ def reasons(monkeypatch):
         controllers = [change(controller) if change else controller for change, controller in changes]
         changed = shipped._replace(rules=(), actions=[*actions, Converge(1)], controllers=controllers)
         monkeypatch.setitem(SCRIPTS, script, lambda: changed)
-        model = model_of("scripted")(script=script)
+        model = load_model_factory("scripted")(script=script)
         exploration = Exploration(model, Limits())
         exploration.run()
-        refined = refine(map_for(specification, model), model, exploration.taken_steps())
+        refined = refine(find_refinement_map(specification, model), model, exploration.taken_steps())
         return [each.why.reason for each in refined.refused]
 
     return find

@@ -8,15 +8,15 @@ from pathlib import Path
 import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
-from kubeproof.conformance.catalogue import model_of
+from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
-from kubeproof.conformance.scenarios.refine import map_for, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 
 ROWS = [line.split("\t") for line in (Path(__file__).parent / "planted.tsv").read_text().splitlines()[1:]]
@@ -44,7 +44,7 @@ def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> 
     if whole.fixed and any(hazard.id == rule for hazard in whole.hazards):
         whole = whole.fixed
     listed = [found for found in whole.rules if found.id == rule]  # A script may leave its caches less lag.
-    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=listed or [all_rules()[rule]], hazards=()))
+    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=listed or [load_all_rules()[rule]], hazards=()))
     scenario.refines, scenario.distinct = [], []
     return explore_scenario(script, scenario, Limits())
 
@@ -79,17 +79,17 @@ def test_the_hazards_of_a_script_occur_as_released_and_not_with_the_fixes(
 
 def test_each_rule_has_a_mistake() -> None:
     listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
-    assert listed | {*all_rules()} <= {rule for rule, *_ in ROWS}
+    assert listed | {*load_all_rules()} <= {rule for rule, *_ in ROWS}
 
 
 def test_each_rule_has_a_reason() -> None:
-    assert [rule.id for rule in all_rules().values() if not rule.sentence or not rule.reason] == []
+    assert [rule.id for rule in load_all_rules().values() if not rule.sentence or not rule.reason] == []
 
 
 @pytest.mark.long
 def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypatch: pytest.MonkeyPatch) -> None:
     listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
-    unlisted = [(rule, row_of(rule)[1]) for rule in all_rules().keys() - listed]
+    unlisted = [(rule, row_of(rule)[1]) for rule in load_all_rules().keys() - listed]
     for rule, script in [("only_own_pods_are_bound", "scheduled-replicas"), *unlisted]:
         with monkeypatch.context() as context:
             assert with_rule_alone(rule, script, context).verdict is Verdict.HOLDS, rule
@@ -195,8 +195,8 @@ def test_a_follower_that_acknowledges_too_much_is_found(plant: Plant) -> None:
 
 
 def test_the_released_stateful_set_that_stays_a_pod_short_leaves_its_queue_with_work():
-    stale = model_of("scripted")(script="stale-claim")
+    stale = load_model_factory("scripted")(script="stale-claim")
     exploration = Exploration(stale, Limits())
     exploration.run()
-    found = refine(map_for("stateful_set", stale), stale, exploration.taken_steps())
+    found = refine(find_refinement_map("stateful_set", stale), stale, exploration.taken_steps())
     assert {each.why.reason for each in found.refused} == {"finish.nothing_to_do"}

@@ -11,22 +11,22 @@ import sys
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.simulation.bugs import NODES, Found
-from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.bugs import NODES, BugReproduction
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
 
 
-def run(row: Found, *, has_bug: bool = True) -> Outcome:
+def run(row: BugReproduction, *, has_bug: bool = True) -> Outcome:
     """Simulate the cluster of a row, with its bug or without."""
     faults, workload = ([name for name in names.split(",") if name] for names in (row.faults, row.workload))
     bugs = [row.bug] if has_bug else []
-    return run_into(plan_of(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload), Limits(), None)
+    return run_into(make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload), Limits(), None)
 
 
-def search(last: int, bug: str, faults: str, workload: str = "", masters: int = 3) -> Found | None:
+def search(last: int, bug: str, faults: str, workload: str = "", masters: int = 3) -> BugReproduction | None:
     """The first seed that shows a bug, and holds without it."""
     for seed in range(1, last + 1):
-        row = Found(bug, faults, seed, "", masters, workload)
+        row = BugReproduction(bug, faults, seed, "", masters, workload)
         outcome = run(row)
         if outcome.property and run(row, has_bug=False).verdict is Verdict.HOLDS:
             return row._replace(property=outcome.property)

@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.report.history import read_history
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation import simulate
-from kubeproof.conformance.systems.kubernetes.simulation.bugs import FOUND, Found
+from kubeproof.conformance.systems.kubernetes.simulation.bugs import FOUND, BugReproduction
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
@@ -21,7 +21,7 @@ QUICK = "renewals_not_observed", "failed_creations_stay_counted"
 
 @pytest.mark.long
 @pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])
-def test_a_bug_is_found(row: Found) -> None:
+def test_a_bug_is_found(row: BugReproduction) -> None:
     """With the bug a property is violated, and without it everything holds."""
     found = run(row)
     assert found.property == row.property

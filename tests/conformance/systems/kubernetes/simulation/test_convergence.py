@@ -10,9 +10,9 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD
-from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import find_convergence_problems
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.cloud.resources import Balancer, Resources
@@ -103,7 +103,7 @@ class Rest:
         for kind, values in self.objects.items():
             for value in values:
                 history.add(Write("", f"{kind.lower()}s", None, value | {"kind": kind}))
-        safety: Any = SimpleNamespace(history=history, checker=Checker(rules_with(CLOUD)), unknown=self.unknown)
+        safety: Any = SimpleNamespace(history=history, checker=Checker(select_rules_with(CLOUD)), unknown=self.unknown)
         safety.catch_up = lambda: None
         members = [
             SimpleNamespace(name=f"etcd-{number}", member=self._member(each)) for number, each in enumerate(self.contents, 1)
@@ -117,7 +117,7 @@ class Rest:
             etcd=members,
             servers=[self._server()],
         )
-        return [*problems(safety, cluster)]
+        return [*find_convergence_problems(safety, cluster)]
 
 
 def test_nothing_is_wrong_at_rest() -> None:

@@ -12,8 +12,8 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
-from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, LiveCluster, LiveOptions
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import create
 
@@ -27,13 +27,13 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("live") / "run"
     responses: list[Response] = []
     with path.open("wb") as file:
-        cluster = LiveCluster(plan_of(3, 1, 93, ("pause", "crash")), Live(1.8e9), file)
+        cluster = LiveCluster(make_cluster_plan(3, 1, 93, ("pause", "crash")), LiveOptions(1.8e9), file)
         cluster.world.run(ELECTED_MS)
-        watch = cluster.ask(0, Request.to("GET", f"{MAPS}?watch=1"), responses.append)
+        watch = cluster.send(0, Request.to("GET", f"{MAPS}?watch=1"), responses.append)
         for address in ("/version", "/healthz", "/api"):
-            cluster.ask(0, Request.to("GET", address), responses.append)
+            cluster.send(0, Request.to("GET", address), responses.append)
         for number in range(12):
-            cluster.ask(number % 3, create(MAPS, {"metadata": {"name": f"m{number}"}}), responses.append)
+            cluster.send(number % 3, create(MAPS, {"metadata": {"name": f"m{number}"}}), responses.append)
             cluster.world.run(cluster.world.now_ms + 500)
         cluster.close(0, watch)
         cluster.stop()

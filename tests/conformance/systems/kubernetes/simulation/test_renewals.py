@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
+from kubeproof.conformance.systems.kubernetes.simulation.broken import PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import LEASES, Renewals
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.control_plane.messages import Call
@@ -26,7 +26,7 @@ def renewals(holder: str, *answers: tuple[str, int]) -> None:
 
 
 def test_a_leader_that_only_tries_again_is_found() -> None:
-    with pytest.raises(Broken, match="scheduler-1 renews scheduler with an old version"):
+    with pytest.raises(PropertyViolated, match="scheduler-1 renews scheduler with an old version"):
         renewals("me", *[("PUT", 409)] * 3)
 
 
@@ -37,5 +37,5 @@ def test_others_may_be_rejected() -> None:
 
 def test_a_leader_that_is_told_to_stop_releases_its_lease() -> None:
     Renewals(None, set()).take_release("scheduler-1", is_tried=True)
-    with pytest.raises(Broken, match="scheduler-1 was told to stop, and leaves its Lease to expire"):
+    with pytest.raises(PropertyViolated, match="scheduler-1 was told to stop, and leaves its Lease to expire"):
         Renewals(None, set()).take_release("scheduler-1", is_tried=False)

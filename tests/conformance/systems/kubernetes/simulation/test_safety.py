@@ -60,7 +60,7 @@ class Observed:
         return request
 
     def writes(self):
-        return [(write.actor, write.is_acknowledged) for write in self.safety.history.recent_writes("secrets")]
+        return [(write.actor, write.is_acknowledged) for write in self.safety.history.list_recent_writes("secrets")]
 
 
 def test_a_write_is_unacknowledged_once_its_sender_times_out():

@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_from, plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan, read_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
 from kubeproof.impl.cloud.calls import CreateRoute
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
@@ -18,7 +18,7 @@ OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", 
 
 
 def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
-    return run_into(plan_of(3, nodes, seed, ["all"], topology), Limits(), None)
+    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology), Limits(), None)
 
 
 @pytest.mark.long
@@ -52,7 +52,7 @@ def test_many_clusters_are_safe_and_come_to_rest(first: int) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 51))
 def test_clusters_come_to_rest_with_all_workloads(seed: int) -> None:
-    outcome = run_into(plan_of(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS), Limits(), None)
+    outcome = run_into(make_cluster_plan(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS), Limits(), None)
     assert outcome.verdict is Verdict.HOLDS, outcome
 
 
@@ -70,14 +70,14 @@ def test_clusters_come_to_rest_with_all_workloads(seed: int) -> None:
 )
 def test_wrong_parameters_are_named(given: dict[str, object], place: str) -> None:
     with pytest.raises(InvalidInput, match=f"^{place}: "):
-        plan_of(**given)  # type: ignore[arg-type]
+        make_cluster_plan(**given)  # type: ignore[arg-type]
 
 
 def test_a_run_of_a_version_without_workloads_is_read() -> None:
-    options = plan_of(seed=5, faults=["crash"]).options()
+    options = make_cluster_plan(seed=5, faults=["crash"]).to_options()
     del options["workload"]
-    assert plan_from(options) == plan_of(seed=5, faults=["crash"])
+    assert read_cluster_plan(options) == make_cluster_plan(seed=5, faults=["crash"])
 
 
 def test_all_faults_are_those_that_may_happen_anywhere() -> None:
-    assert {*FAULTS} - {*plan_of(faults=["all"]).faults} == {*LEFT_OUT}
+    assert {*FAULTS} - {*make_cluster_plan(faults=["all"]).faults} == {*LEFT_OUT}

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.raft.paper import RunChecker
-from kubeproof.conformance.systems.raft.simulation.plan import Plan, varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import Plan, draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
 from kubeproof.conformance.systems.raft.trace import Violation
 from kubeproof.conformance.systems.raft.trace import raft_events as events
@@ -41,7 +41,7 @@ def holds_by_the_paper(run: list[Event], options: dict[str, object] | None = Non
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.slow) for each in range(4, 40))])
 def test_sound_runs_hold(seed: int) -> None:
-    plan = varied_plan(seed, 2500)
+    plan = draw_plan(seed, 2500)
     with printing_facts() as facts:
         run = planned_run(plan)
     states = without(facts, "send", "receive")

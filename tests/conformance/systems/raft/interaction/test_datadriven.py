@@ -33,7 +33,7 @@ get
 ----
 """
     put, get = parse(text)
-    assert (put.line, put.command, put.positional(), put.value("key")) == (3, "put", ["1"], "value")
+    assert (put.line, put.command, put.list_positional(), put.get_value("key")) == (3, "put", ["1"], "value")
     assert put.input == "first line\n\n# not a comment"
     assert put.expected == "done\n  indented\n"
     assert (get.line, get.command, get.arguments, get.input, get.expected) == (11, "get", (), "", "")
@@ -75,7 +75,7 @@ def test_the_end_of_the_file_may_come_at_any_place() -> None:
 
 def test_a_directive_goes_on_after_a_backslash() -> None:
     first, second = parse("one \\\n   two \\\nthree=(4,\\\n5)\n----\n\nsix\\\n")
-    assert first.positional() == ["two"]
+    assert first.list_positional() == ["two"]
     assert first.arguments[1] == Argument("three", ("4", "5"))
     assert (first.line, second.line, second.command) == (1, 7, "six\\")
 
@@ -178,10 +178,10 @@ def test_any_lines_are_read_or_refused(lines: list[str]) -> None:
 
 def test_a_missing_or_repeated_value_is_refused() -> None:
     (directive,) = parse("cmd a=1 a=2 b=(3, 4)\n----\n")
-    assert directive.value("a") == "1"
+    assert directive.get_value("a") == "1"
     for key in ("b", "c"):
         with pytest.raises(BadDirective, match=key):
-            directive.value(key)
+            directive.get_value(key)
 
 
 @pytest.mark.parametrize(("text", "value"), [("0", 0), ("007", 7), ("18446744073709551615", 2**64 - 1)])

@@ -11,7 +11,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.raft.simulation import simulate
-from kubeproof.conformance.systems.raft.simulation.options import changed_options, read_options
+from kubeproof.conformance.systems.raft.simulation.options import find_changed_options, read_options
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from kubeproof.impl.cluster.settings import Settings
 from tests.timing import expire_after
@@ -109,5 +109,5 @@ def test_other_options_are_refused(text: str) -> None:
 
 
 def test_the_header_names_what_is_not_as_usual() -> None:
-    assert changed_options(Settings()) == {}
-    assert changed_options(Settings(pre_vote=True, disk_ms=(1, 2))) == {"pre_vote": True, "disk_ms": (1, 2)}
+    assert find_changed_options(Settings()) == {}
+    assert find_changed_options(Settings(pre_vote=True, disk_ms=(1, 2))) == {"pre_vote": True, "disk_ms": (1, 2)}

@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
-from kubeproof.conformance.systems.raft.simulation.plan import varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 
 SEEDS = 1000
@@ -26,7 +26,7 @@ def test_no_alarm(batch: int) -> None:
 
 
 def test_the_seeds_vary() -> None:
-    plans = [varied_plan(seed, 1) for seed in range(1, 1 + SEEDS)]
+    plans = [draw_plan(seed, 1) for seed in range(1, 1 + SEEDS)]
     assert {plan.nodes for plan in plans} == {1, 2, 3, 4, 5, 7}
     assert all(any(name in plan.faults for plan in plans) for name in ENVIRONMENT_FAULTS)
     for switch in ("pre_vote", "check_quorum", "async_storage_writes", "step_down_on_removal", "apply_while_writing"):

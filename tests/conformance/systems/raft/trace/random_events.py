@@ -111,13 +111,17 @@ class Script:
             (
                 events.BecomeLeader(actor=node.id),
                 self.send(node, "MsgVoteResp", node.id),
-                self.send(node, "MsgVote", to, index=last.last, log_term=last.last_term() or 0),
+                self.send(node, "MsgVote", to, index=last.last, log_term=last.get_last_term() or 0),
             )
         )
 
     def lead(self, node: Any) -> Any:
         index, to = self.random.randint(max(0, node.log.last - 5), node.log.last), self.random.choice(NODES)
-        term, count, known = node.log.at(index).last_term() or 0, node.log.last - index, min(node.commit, node.log.last)
+        term, count, known = (
+            node.log.take_prefix(index).get_last_term() or 0,
+            node.log.last - index,
+            min(node.commit, node.log.last),
+        )
         change = events.Change(
             type=self.random.choice(("ConfChangeAddNode", "ConfChangeRemoveNode")), node=self.random.choice(NODES)
         )

@@ -8,7 +8,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.raft.simulation.plan import Plan
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
-from kubeproof.conformance.systems.raft.simulation.registry import Bug, switched_on
+from kubeproof.conformance.systems.raft.simulation.registry import Bug, inject_bugs
 from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.impl.cluster.client import Client
@@ -32,7 +32,7 @@ def planned_run(plan: Plan) -> list[events.Event]:
 
     recorder = Recorder(world, take, reads=plan.reads)
     network = Network(world, recorder.network)
-    cluster = Cluster(world, network, plan.settings, switched_on(plan.bugs), recorder)
+    cluster = Cluster(world, network, plan.settings, inject_bugs(plan.bugs), recorder)
     cluster.bootstrap(range(1, plan.nodes + 1))
     Client(cluster, plan.client_ms, reads=plan.reads).start()
     Environment(cluster, network, plan.faults, plan.fault_ms).start()
@@ -45,7 +45,7 @@ def scheduled_run(fault: Bug, *, on: bool) -> list[events.Event]:
     settings = replace(Settings(), **{**fault.options, **({} if on else fault.off)})
     world = World(0)
     run: list[events.Event] = []
-    fault.steps(Script(world, settings, switched_on([fault.name] if on else []), Recorder(world, run.append, reads=True)))
+    fault.steps(Script(world, settings, inject_bugs([fault.name] if on else []), Recorder(world, run.append, reads=True)))
     return run
 
 

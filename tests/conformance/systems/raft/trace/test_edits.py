@@ -15,7 +15,7 @@ from msgspec import json
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.raft.simulation.plan import varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
 from kubeproof.conformance.systems.raft.trace import PROPERTIES
@@ -825,7 +825,7 @@ def test_the_traces_hold_before_they_are_edited(steps: Steps, keep_entries: int,
 
 @cache
 def long_trace() -> Lines:
-    plan = varied_plan(5, 3000)
+    plan = draw_plan(5, 3000)
     assert plan.nodes > 1
     return with_tla(planned_run(plan))
 

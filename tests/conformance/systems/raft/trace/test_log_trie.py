@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Change, Log, Segment, common_prefix, empty_log
+from kubeproof.conformance.systems.raft.trace.log_trie import Change, Log, Segment, create_empty_log, measure_common_prefix
 
 Entry = tuple[int, str]
 Entries = tuple[Entry, ...]
@@ -21,7 +21,7 @@ many = settings(max_examples=150, deadline=None)
 
 def grown(growth: list[tuple[int, int, int, str]]) -> dict[Entries, Log]:
     """Logs of one trie, each with its oracle. Equal entries are appended more than once on purpose."""
-    logs: dict[Entries, Log] = {(): empty_log()}
+    logs: dict[Entries, Log] = {(): create_empty_log()}
     for which, cut, rise, payload in growth:
         entries = list(logs)[which % len(logs)]
         entries = entries[: max(0, len(entries) - cut)]
@@ -41,8 +41,10 @@ def test_equal_logs_are_equal_positions(growth: list[tuple[int, int, int, str]])
     logs = grown(growth)
     assert len(set(logs.values())) == len(logs)
     for entries, log in logs.items():
-        assert (log.last, log.last_term()) == (len(entries), entries[-1][0] if entries else 0)
-        assert [log.at(index) for index in range(log.last + 1)] == [logs[entries[:index]] for index in range(len(entries) + 1)]
+        assert (log.last, log.get_last_term()) == (len(entries), entries[-1][0] if entries else 0)
+        assert [log.take_prefix(index) for index in range(log.last + 1)] == [
+            logs[entries[:index]] for index in range(len(entries) + 1)
+        ]
 
 
 @pytest.mark.long
@@ -50,7 +52,10 @@ def test_equal_logs_are_equal_positions(growth: list[tuple[int, int, int, str]])
 @given(GROWTH)
 def test_entries_are_read_back(growth: list[tuple[int, int, int, str]]) -> None:
     for entries, log in grown(growth).items():
-        read = [(log.at(index).last_term(), log.at(index).segment.payload(index)) for index in range(1, log.last + 1)]
+        read = [
+            (log.take_prefix(index).get_last_term(), log.take_prefix(index).segment.get_payload(index))
+            for index in range(1, log.last + 1)
+        ]
         assert read == list(entries)
 
 
@@ -65,7 +70,7 @@ def test_prefixes(growth: list[tuple[int, int, int, str]]) -> None:
             shared = next(
                 (i for i, (a, b) in enumerate(zip(entries, others, strict=False)) if a != b), min(len(entries), len(others))
             )
-            assert common_prefix(log, other) == shared
+            assert measure_common_prefix(log, other) == shared
 
 
 @pytest.mark.long
@@ -74,9 +79,9 @@ def test_prefixes(growth: list[tuple[int, int, int, str]]) -> None:
 def test_changes(growth: list[tuple[int, int, int, str]]) -> None:
     for entries, log in grown(growth).items():
         changes = [index for index, (_, payload) in enumerate(entries, 1) if payload == "c"]
-        assert log.last_change() == max(changes, default=0)
+        assert log.find_last_change() == max(changes, default=0)
         for index in range(log.last + 1):
-            assert log.changes_after(index) == [(at, CHANGE) for at in changes if at > index]
+            assert log.list_changes_after(index) == [(at, CHANGE) for at in changes if at > index]
 
 
 @pytest.mark.long
@@ -84,48 +89,48 @@ def test_changes(growth: list[tuple[int, int, int, str]]) -> None:
 @given(GROWTH, st.randoms(use_true_random=False))
 def test_payloads_are_learnt_once(growth: list[tuple[int, int, int, str]], random: Random) -> None:
     logs = grown([(which, cut, rise, "a") for which, cut, rise, _ in growth])
-    untold: dict[Entries, Log] = {(): empty_log()}
+    untold: dict[Entries, Log] = {(): create_empty_log()}
     for entries in logs:
         for index, (term, _) in enumerate(entries):
             untold[entries[: index + 1]] = untold[entries[:index]].append(term)
     assert len(set(untold.values())) == len(untold)
-    assert all(log.segment.payload(log.last) is None for log in untold.values())
+    assert all(log.segment.get_payload(log.last) is None for log in untold.values())
     ordered = [entries for entries in untold if entries]
     random.shuffle(ordered)
     for entries in ordered:
         before, log, term = untold[entries[:-1]], untold[entries], entries[-1][0]
-        assert log.segment.fits(log.last, None)
+        assert log.segment.match_payload(log.last, None)
         assert before.append(term, "x") == log
-        assert log.segment.payload(log.last) == "x"
-        assert not log.segment.fits(log.last, "y")
+        assert log.segment.get_payload(log.last) == "x"
+        assert not log.segment.match_payload(log.last, "y")
         assert before.append(term, "y") != log
         assert before.append(term) == log
         assert before.append(term, "y") == before.append(term, "y")
 
 
 def test_terms_from_before_the_trace_are_learnt() -> None:
-    root = empty_log()
+    root = create_empty_log()
     origin = Segment(root.segment, 1, None)
     origin.last = 5
     log = Log(origin, 5)
-    assert [log.at(index).last_term() for index in range(6)] == [0, None, None, None, None, None]
+    assert [log.take_prefix(index).get_last_term() for index in range(6)] == [0, None, None, None, None, None]
     origin.learn_term(3, 2)
-    assert [log.at(index).last_term() for index in range(6)] == [0, None, None, 2, None, None]
+    assert [log.take_prefix(index).get_last_term() for index in range(6)] == [0, None, None, 2, None, None]
     following = log.append(4, "a")
     following.segment.learn_term(6, 9)
-    assert (following.last_term(), following.at(3).last_term()) == (4, 2)
+    assert (following.get_last_term(), following.take_prefix(3).get_last_term()) == (4, 2)
     assert following.has_prefix(log)
 
 
 def test_a_change_is_noted_once() -> None:
-    log = empty_log().append(1, "a").append(1, "b")
+    log = create_empty_log().append(1, "a").append(1, "b")
     log.segment.note_change(2, ())
     log.segment.note_change(2, CHANGE)
-    assert log.changes_after(0) == [(2, CHANGE)]
+    assert log.list_changes_after(0) == [(2, CHANGE)]
 
 
 def test_a_log_costs_a_segment_a_term() -> None:
-    log = empty_log()
+    log = create_empty_log()
     segments = set()
     for index in range(10_000):
         log = log.append(1 + index // 100, "a")
@@ -134,7 +139,7 @@ def test_a_log_costs_a_segment_a_term() -> None:
 
 
 def test_going_back_takes_few_steps() -> None:
-    log = empty_log()
+    log = create_empty_log()
     for term in range(1, 4097):
         log = log.append(term)
     for index in (0, 1, 2, 1000, 2047, 2048, 4095, 4096):
@@ -142,6 +147,6 @@ def test_going_back_takes_few_steps() -> None:
         while index < segment.start:
             segment = segment.jump if index < segment.jump.start else segment.parent
             steps += 1
-        assert log.at(index) == Log(segment, index)
-        assert log.at(index).last_term() == index
+        assert log.take_prefix(index) == Log(segment, index)
+        assert log.take_prefix(index).get_last_term() == index
         assert steps <= 3 * 12

@@ -11,7 +11,7 @@ from random import Random
 import pytest
 from msgspec import structs
 
-from kubeproof.conformance.systems.raft.simulation.plan import Plan, varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import Plan, draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, LIVENESS, Bug
 from kubeproof.conformance.systems.raft.trace import CannotBeJudged
 from kubeproof.conformance.systems.raft.trace import raft_events as events
@@ -78,7 +78,7 @@ def assert_not_later(run: Run, what: str) -> bool:
 @pytest.mark.parametrize("batch", range(BATCHES))
 def test_correct_runs_hold_for_both(batch: int) -> None:
     for seed in range(1 + batch, 1 + BATCHES * SEEDS_A_BATCH, BATCHES):
-        plan = varied_plan(seed, EVENTS)
+        plan = draw_plan(seed, EVENTS)
         run = planned_run(plan)
         assert len(run) >= EVENTS
         assert first_contradiction(run) is None
@@ -99,7 +99,7 @@ def test_schedules_without_their_fault(fault: Bug) -> None:
 
 
 def faulty_plan(fault: Bug, seed: int) -> Plan:
-    plan = varied_plan(seed, EVENTS)
+    plan = draw_plan(seed, EVENTS)
     bugs = () if fault.layer == "original" else (fault.name,)
     settings = replace(plan.settings, vote_request_after_write=False, **fault.options)
     return replace(plan, faults=tuple({*plan.faults, "crash"}), bugs=bugs, settings=settings, reads=True)
@@ -121,7 +121,7 @@ def test_random_runs_with_faults() -> None:
 
 @cache
 def base(seed: int) -> Run:
-    return planned_run(varied_plan(seed, 1000))
+    return planned_run(draw_plan(seed, 1000))
 
 
 def other_number(number: int, random: Random) -> int:

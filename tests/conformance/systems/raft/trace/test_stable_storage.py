@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, empty_log
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, create_empty_log
 from kubeproof.conformance.systems.raft.trace.stable_storage import Restart, StableStorage
 
 Entries = tuple[int, ...]
@@ -74,7 +74,7 @@ class Comparison:
 
     def __init__(self, random: Random) -> None:
         self.random = random
-        self.root = empty_log()
+        self.root = create_empty_log()
         self.node = Node()
         self.storage = StableStorage(self.root)
         self.storage.restart(0, "", self.root, 0, 1)
@@ -96,7 +96,7 @@ class Comparison:
             entries = entries[: self.random.randint(0, len(entries))]
         entries += (max(term, 1),) * self.random.choice((0, 0, 1, 3))
         self.node.states.append(State(term, vote, entries))
-        self.storage.ready(term, vote, self.log(entries))
+        self.storage.record_ready(term, vote, self.log(entries))
 
     def answer(self) -> None:
         """An answer of some Ready arrives. One that a crash lost is noticed, and changes nothing."""
@@ -118,18 +118,18 @@ class Comparison:
     def survivors(self, last_index: int) -> list[Disk]:
         return [
             Disk(each.written.term, each.written.vote, self.entries(each.log), each.survived)
-            for each in self.storage.survivors(last_index)
+            for each in self.storage.list_survivors(last_index)
         ]
 
     def entries(self, log: Log) -> Entries:
-        return tuple(log.at(index).last_term() or 0 for index in range(1, log.last + 1))
+        return tuple(log.take_prefix(index).get_last_term() or 0 for index in range(1, log.last + 1))
 
     def compare(self) -> None:
         disks = self.node.disks()
         longest = max(len(disk.entries) for disk in disks)
         for last_index in range(longest + 2):
             assert set(self.survivors(last_index)) == {disk for disk in disks if len(disk.entries) == last_index}
-        stored = self.storage.stored()
+        stored = self.storage.get_confirmed()
         assert (stored.term, stored.vote, self.entries(stored.log)) == self.node.states[self.node.written]
         assert self.storage.readys == self.node.readys
         for ready in range(1, self.node.readys + 1):
@@ -149,7 +149,7 @@ def test_survivors_are_all_crash_points(seed: int) -> None:
 
 def written(*states: State) -> tuple[StableStorage, list[Log]]:
     """A storage to which these states were handed out, and their logs."""
-    root = empty_log()
+    root = create_empty_log()
     storage = StableStorage(root)
     storage.restart(0, "", root, 0, 1)
     logs = []
@@ -157,42 +157,42 @@ def written(*states: State) -> tuple[StableStorage, list[Log]]:
         log = root
         for each in entries:
             log = log.append(each)
-        storage.ready(term, vote, log)
+        storage.record_ready(term, vote, log)
         logs.append(log)
     return storage, logs
 
 
 def test_the_latest_state_comes_first() -> None:
     storage, logs = written(State(1, "1", (1,)), State(2, "", (1,)), State(3, "2", (1,)))
-    survivors = storage.survivors(1)
+    survivors = storage.list_survivors(1)
     assert [(each.written.term, each.survived) for each in survivors] == [(3, 3), (2, 2), (1, 1), (0, 0)]
     assert {each.log for each in survivors} == {logs[0]}
 
 
 def test_an_old_tail_may_come_back() -> None:
     storage, logs = written(State(1, "", (1, 1, 1)), State(2, "", (1, 2)))
-    assert {(each.log, each.written.term) for each in storage.survivors(3)} == {(logs[0], 1), (logs[0], 0)}
-    assert {(each.log, each.written.term) for each in storage.survivors(2)} == {
+    assert {(each.log, each.written.term) for each in storage.list_survivors(3)} == {(logs[0], 1), (logs[0], 0)}
+    assert {(each.log, each.written.term) for each in storage.list_survivors(2)} == {
         (logs[1], 2),
         (logs[1], 1),
-        (logs[0].at(2), 0),
+        (logs[0].take_prefix(2), 0),
     }
 
 
 def test_an_answer_proves_what_was_handed_out_before() -> None:
     storage, logs = written(State(1, "1", (1,)), State(1, "1", (1, 1)), State(2, "", (1, 1)))
-    assert (storage.stored().ready, storage.proof) == (0, 0)
+    assert (storage.get_confirmed().ready, storage.proof) == (0, 0)
     assert storage.confirm(2, 17) is None
-    assert (storage.stored().log, storage.proof) == (logs[1], 17)
+    assert (storage.get_confirmed().log, storage.proof) == (logs[1], 17)
     assert storage.confirm(1, 18) is None
     assert storage.proof == 17
-    assert storage.survivors(1) == []
+    assert storage.list_survivors(1) == []
 
 
 def test_an_answer_of_a_lost_write_names_the_restart() -> None:
     storage, logs = written(State(1, "1", (1,)), State(2, "", (1,)))
     storage.restart(1, "1", logs[0], 1, 30)
-    storage.ready(3, "", logs[0])
+    storage.record_ready(3, "", logs[0])
     storage.restart(1, "1", logs[0], 2, 40)
     assert [storage.is_lost(ready) for ready in (1, 2, 3)] == [False, True, True]
     assert storage.confirm(1, 50) is None
@@ -211,7 +211,7 @@ def test_a_copy_shares_nothing() -> None:
     other = storage.copy()
     assert other.confirm(2, 5) is None
     other.restart(2, "", logs[1], 2, 6)
-    other.ready(3, "", logs[1])
-    assert (storage.readys, storage.proof, storage.stored().ready) == (2, 0, 0)
-    assert len(storage.survivors(1)) == 2
+    other.record_ready(3, "", logs[1])
+    assert (storage.readys, storage.proof, storage.get_confirmed().ready) == (2, 0, 0)
+    assert len(storage.list_survivors(1)) == 2
     assert (other.readys, other.proof) == (3, 5)

@@ -14,7 +14,7 @@ import msgspec
 import pytest
 from msgspec import structs
 
-from kubeproof.conformance.systems.raft.simulation.plan import varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
 from kubeproof.conformance.systems.raft.trace import CannotBeJudged
 from kubeproof.conformance.systems.raft.trace import raft_events as events
@@ -117,7 +117,7 @@ def without(run: Run, leave: Leave) -> Run:
 
 @cache
 def told(seed: int) -> Run:
-    return planned_run(varied_plan(seed, 1500))
+    return planned_run(draw_plan(seed, 1500))
 
 
 @pytest.mark.parametrize("what", LEFT_OUT)
@@ -125,7 +125,7 @@ def test_correct_runs_hold_without(what: str) -> None:
     differ = False
     for seed in SEEDS:
         run = without(told(seed), LEFT_OUT[what])
-        violation = first_violation(run, varied_plan(seed, 1500).options())
+        violation = first_violation(run, draw_plan(seed, 1500).options())
         assert violation is None, f"seed {seed}: {violation.message}" if violation else ""
         differ = differ or run != told(seed)
     assert differ

@@ -11,7 +11,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.raft.simulation.plan import varied_plan
+from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, LIVENESS, Bug
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run, scheduled_run
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
@@ -54,7 +54,7 @@ def explanation(seed: int, result: Result) -> str:
 @pytest.mark.parametrize("batch", [0, 1, *(pytest.param(each, marks=pytest.mark.slow) for each in range(2, BATCHES))])
 def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 97, BATCHES):
-        run = planned_run(varied_plan(seed, EVENTS))
+        run = planned_run(draw_plan(seed, EVENTS))
         assert first_violation(run) is None
         result = judge(tmp_path / "trace.ndjson", with_tla(run))
         assert result.verdict is Verdict.HOLDS, explanation(seed, result)
@@ -64,7 +64,7 @@ def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("seed", TELLING_SEEDS)
 def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
-    plan = varied_plan(seed, LONGER)
+    plan = draw_plan(seed, LONGER)
     run = planned_run(plan)
     violation = first_violation(run, plan.options())
     assert violation is None, violation.message if violation else ""
@@ -76,7 +76,7 @@ def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
 @pytest.mark.parametrize("batch", range(4))
 def test_another_order_of_independent_lines_holds(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 41, 4):
-        lines = with_tla(planned_run(varied_plan(seed, EVENTS)))
+        lines = with_tla(planned_run(draw_plan(seed, EVENTS)))
         result = judge(tmp_path / "trace.ndjson", reordered(lines, Random(seed)))
         assert result.verdict is Verdict.HOLDS, explanation(seed, result)
 
@@ -107,7 +107,7 @@ def reordered(lines: list[Record], random: Random) -> list[Record]:
 
 
 def test_the_other_order_is_another_one() -> None:
-    lines = with_tla(planned_run(varied_plan(3, EVENTS)))
+    lines = with_tla(planned_run(draw_plan(3, EVENTS)))
     order = reordered(lines, Random(1))
     assert order != lines
     assert sorted(map(str, order)) == sorted(map(str, lines))

@@ -39,9 +39,13 @@ def check_reports(logs: Sequence[Log], names: Mapping[Entry, str], outcomes: Out
 
 def _report(name: str, entry: Entry, outcomes: Outcomes) -> None:
     if entry.kind is Kind.CORRUPT:
-        outcomes.violated(SAME_HASH, f"{name} reports corruption: etcd's members have different data", (entry, entry.other))
+        outcomes.report_violation(
+            SAME_HASH, f"{name} reports corruption: etcd's members have different data", (entry, entry.other)
+        )
     elif entry.kind is Kind.LOG_LOST:
         reason = f"{name} has lost entries that it had acknowledged"
-        outcomes.violated(DURABLE, reason, (entry, "it panics at a commit index beyond the end of its log"))
+        outcomes.report_violation(DURABLE, reason, (entry, "it panics at a commit index beyond the end of its log"))
     else:
-        outcomes.violated(DURABLE, f"{name} {entry.hint}: {entry.other}", (entry, f"{name} cannot read what it has stored"))
+        outcomes.report_violation(
+            DURABLE, f"{name} {entry.hint}: {entry.other}", (entry, f"{name} cannot read what it has stored")
+        )

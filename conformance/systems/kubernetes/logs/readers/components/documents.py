@@ -19,8 +19,8 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields imp
 Record = tuple[int, str | Fields]
 """The line at which a record starts, and its text or its fields."""
 
-DEEPEST = 32
-WIDEST = 256
+MAX_DEPTH = 32
+MAX_KEPT_ELEMENTS = 256
 """An array keeps this many elements that are no records, such as the names of columns, and all bytes of a message."""
 
 _TOKEN = re.compile(rb'"(?:[^"\\]++|\\.)*+"?|[{}\[\]]|[^\s"{}\[\],:]+')
@@ -28,7 +28,7 @@ _BRACKETS = frozenset({b"{", b"}", b"[", b"]"})
 
 
 @dataclass(slots=True)
-class _Open:
+class _OpenValue:
     """An object or an array whose end is still to come. `name` is that of the field whose value comes next."""
 
     value: dict[str, Any] | list[Any]
@@ -44,19 +44,19 @@ class Document:
     """
 
     def __init__(self) -> None:
-        self._open: list[_Open] = []
+        self._open: list[_OpenValue] = []
 
     def take(self, number: int, line: bytes, *, has_keyword: bool) -> Iterator[Record]:
         """Yield the records that end in this line and may have a message. A line that is no JSON is a record itself."""
-        tokens = _split(line) if self._open or line.lstrip().startswith((b"{", b"[")) else None
-        if tokens is None or len(self._open) > DEEPEST:
+        tokens = _tokenize(line) if self._open or line.lstrip().startswith((b"{", b"[")) else None
+        if tokens is None or len(self._open) > MAX_DEPTH:
             yield from self.end()
             if has_keyword:
                 yield number, line.decode(errors="replace").rstrip()
             return
         for token in tokens:
             if token in (b"{", b"["):
-                self._open.append(_Open({} if token == b"{" else [], number))
+                self._open.append(_OpenValue({} if token == b"{" else [], number))
             elif not self._open:
                 continue
             elif isinstance(token, bytes):
@@ -76,7 +76,7 @@ class Document:
         parent = self._open[-1]
         parent.has_keyword |= has_keyword
         if isinstance(parent.value, list):
-            if has_keyword or len(parent.value) < WIDEST or isinstance(value, int):
+            if has_keyword or len(parent.value) < MAX_KEPT_ELEMENTS or isinstance(value, int):
                 parent.value.append(value)
         elif parent.name is None:
             parent.name = str(value)
@@ -88,7 +88,7 @@ class Document:
         closed = self._open.pop()
         is_field = _is_pair(closed.value) or is_attribute(closed.value)
         is_record = not self._open or (isinstance(self._open[-1].value, list) and not is_field)
-        if is_record and closed.has_keyword and len(self._open) <= DEEPEST:
+        if is_record and closed.has_keyword and len(self._open) <= MAX_DEPTH:
             yield closed.line, self._complete(closed.value)
         elif self._open:
             self._add(closed.value, has_keyword=closed.has_keyword)
@@ -109,7 +109,7 @@ class Document:
         return flatten(around | {"line": "\t".join(cells)})
 
 
-def _split(line: bytes) -> list[Any] | None:
+def _tokenize(line: bytes) -> list[Any] | None:
     """Return a line's brackets as bytes and its other values decoded, or None if it is not JSON."""
     try:
         return [token if token in _BRACKETS else msgspec.json.decode(token) for token in _TOKEN.findall(line)]

@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import Origin
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
 
-AT_ONCE_S = 1.0
+SIMULTANEOUS_S = 1.0
 """Events within this time, such as broken connections, are taken to have one cause."""
 
 
@@ -58,6 +58,6 @@ class Entry:
     commit: int = 0
     count: int = 1
 
-    def evidence(self, what: str) -> Evidence:
+    def to_evidence(self, what: str) -> Evidence:
         """Return this line as evidence for a violation."""
         return Evidence(self.log.path, self.line, what)

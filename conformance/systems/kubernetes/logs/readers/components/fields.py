@@ -18,7 +18,7 @@ import msgspec
 Fields = dict[str, Any]
 """The numbers and texts of a record by their paths, such as `resource.labels.pod_name`."""
 
-DEEPEST = 8
+MAX_DEPTH = 8
 """No collector nests a record's fields more deeply."""
 
 # Names are in lower case, without punctuation, and the most telling one comes first.
@@ -80,7 +80,7 @@ def flatten(record: Mapping[str, Any], prefix: str = "") -> Fields:
             value = _read_list(value)
         if not isinstance(value, dict):
             fields[path] = value
-        elif prefix.count(".") < DEEPEST:
+        elif prefix.count(".") < MAX_DEPTH:
             fields |= flatten(value, f"{path}.")
     return fields
 

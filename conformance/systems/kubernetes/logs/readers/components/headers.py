@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields imp
     find_layout,
     flatten,
 )
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Found, Kind, find_message
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind, MessageMatch, find_message
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import (
     LEVELS,
     Origin,
@@ -40,7 +40,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.times impo
 
 LONGEST_HEADER = 1 << 12
 """A message that starts later in its line is quoted there, so the line's time is not its own."""
-ENVELOPES = 4
+MAX_ENVELOPES = 4
 """No more envelopes than these are opened."""
 
 _COLOUR = re.compile(r"(?:\x1b|#033|\\u001b)\[[0-9;]{0,32}[A-Za-z]")  # rsyslog writes the escape character as #033.
@@ -57,13 +57,13 @@ _ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES)
 class Message(NamedTuple):
     """What a process has logged. `found` is None if that says nothing about leaders."""
 
-    found: Found | None
+    found: MessageMatch | None
     time: Time | None
     origin: Origin
 
-    def within(self, outer: Message) -> Message:
+    def add_envelope(self, outer: Message) -> Message:
         """Return this message, completed with the time and origin of its envelope."""
-        return Message(self.found, combine(self.time, outer.time), self.origin.within(outer.origin))
+        return Message(self.found, combine(self.time, outer.time), self.origin.add_envelope(outer.origin))
 
 
 def read_line(line: str, depth: int = 0) -> list[Message]:
@@ -71,7 +71,7 @@ def read_line(line: str, depth: int = 0) -> list[Message]:
     if "[" in line:
         line = _COLOUR.sub("", line)
     json_start = _OBJECT.search(line)
-    record = decode_object(line[json_start.start() : line.rfind("}") + 1]) if json_start and depth < ENVELOPES else None
+    record = decode_object(line[json_start.start() : line.rfind("}") + 1]) if json_start and depth < MAX_ENVELOPES else None
     if json_start is None or record is None:
         return [_read_text(line)]
     prefix = line[: json_start.start()]
@@ -80,7 +80,7 @@ def read_line(line: str, depth: int = 0) -> list[Message]:
         return read_record(fields, depth)
     if find_layout(tuple(fields)).texts and not KLOG.search(prefix) and find_message(prefix) is None:
         outer = _read_text(prefix, is_envelope=True)
-        return [message.within(outer) for message in read_record(fields, depth)]
+        return [message.add_envelope(outer) for message in read_record(fields, depth)]
     return [_read_text(_append_fields(prefix.rstrip(), fields, "") + line[line.rfind("}") + 1 :])]  # zap's console
 
 
@@ -103,7 +103,7 @@ def read_record(fields: Fields, depth: int = 0) -> list[Message]:
                 return [own]
         if any(message.found for message in messages):
             outer = Message(None, time, read_labels(fields))
-            return [message.within(outer) for message in messages]
+            return [message.add_envelope(outer) for message in messages]
     return [Message(None, time, read_labels(fields))]
 
 
@@ -144,13 +144,13 @@ def _read_text(line: str, *, is_envelope: bool = False) -> Message:
     else:
         own = Message(found, None, Origin(file=file))
         end = at if is_envelope else _find_end_of_header(line[:at])
-    return own.within(_read_header(line[:end])) if end else own
+    return own.add_envelope(_read_header(line[:end])) if end else own
 
 
 def _find_end_of_header(text: str) -> int:
     """Return where a header ends: after its last time and that time's labels. The rest, such as a level, is the process's own."""
     level = _OWN_LEVEL.search(text)
-    stamps = [*islice(STAMP.finditer(text, 0, level.start() if level else len(text)), ENVELOPES)]
+    stamps = [*islice(STAMP.finditer(text, 0, level.start() if level else len(text)), MAX_ENVELOPES)]
     if not stamps:
         return 0
     labels = _AFTER_TIME.match(text, stamps[-1].end())

@@ -12,10 +12,10 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
-LONGEST = 400
+MAX_HEADING_LENGTH = 400
 """A longer line is no heading."""
 
-_SHORT_LINE = re.compile(rb"^(?![IWEF]?\d{4}|\{)[^\n]{1,%d}$" % LONGEST, re.MULTILINE)
+_SHORT_LINE = re.compile(rb"^(?![IWEF]?\d{4}|\{)[^\n]{1,%d}$" % MAX_HEADING_LENGTH, re.MULTILINE)
 """Most lines that were logged start with a date or a brace, and need no closer look."""
 _LOGGED = re.compile(r'\d\d:\d\d:\d\d|\{ ?"')
 _TITLE = re.compile(r"(?i)(?:(?:the )?logs? (?:of|from|on|for) )?(?:(?:pod|node|host)[: /] ?)?([\w./-]{1,253})(?: logs?)?")
@@ -54,7 +54,7 @@ def find_headings(block: bytes) -> Iterator[tuple[int, Heading]]:
 
 def _read_heading(line: str) -> Heading | None:
     line = line.rstrip()
-    if len(line) > LONGEST:
+    if len(line) > MAX_HEADING_LENGTH:
         return None
     prompt = _PROMPT.fullmatch(line)
     if prompt and (heading := _read_command(prompt["command"].partition("|")[0].split(), prompt["host"] or "")):

@@ -48,10 +48,10 @@ class Belief:
         return self.first.log.name
 
 
-def beliefs_in(logs: Sequence[Log]) -> dict[str, list[Belief]]:
+def collect_beliefs(logs: Sequence[Log]) -> dict[str, list[Belief]]:
     """Return the beliefs by Lease, the earliest first, without duplicates from a log that was saved twice."""
     by_lease: dict[str, list[Belief]] = defaultdict(list)
-    beliefs = [belief for entries in _join_rotated(logs) for belief in _beliefs(entries)]
+    beliefs = [belief for entries in _join_rotated(logs) for belief in _track_beliefs(entries)]
     mixed = {(log, pid) for log in logs for pid in _find_shared_pids(log)}
     for belief in sorted(beliefs, key=lambda other: other.first.time):
         belief.is_mixed = (belief.last.log, belief.last.pid) in mixed
@@ -90,7 +90,7 @@ def _join_rotated(logs: Iterable[Log]) -> Iterator[list[Entry]]:
             yield from (log.entries for log in namesakes)
 
 
-def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
+def _track_beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
     """Yield each belief in a log when it starts, and keep updating it from the later lines. Keys are (pid, Lease)."""
     held: dict[tuple[str, str], Belief] = {}
     first_of: dict[str, Entry] = {}
@@ -126,10 +126,10 @@ def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
                         del held[pid, lease]
 
 
-def overlaps(beliefs: Sequence[Belief]) -> Iterator[tuple[Belief, Belief]]:
+def find_overlapping_beliefs(beliefs: Sequence[Belief]) -> Iterator[tuple[Belief, Belief]]:
     """Yield each stale leader, with the successor that has acquired the Lease while it still believed to hold it."""
     for former, successor in pairwise(beliefs):
-        if _is_late(former, successor) and not _may_be_two(former, successor):
+        if _outlasts_takeover(former, successor) and not _may_be_two(former, successor):
             yield former, successor
 
 
@@ -138,7 +138,7 @@ def _may_be_two(former: Belief, successor: Belief) -> bool:
     return former.is_mixed or (former.last.log, former.last.pid) == (successor.first.log, successor.first.pid)
 
 
-def _is_late(former: Belief, successor: Belief) -> bool:
+def _outlasts_takeover(former: Belief, successor: Belief) -> bool:
     return successor.first.kind is Kind.ACQUIRES and former.last.time - successor.first.time > CLOCKS_DIFFER_S
 
 
@@ -155,7 +155,7 @@ def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[fl
     for former, next_ in pairwise(beliefs):
         if not _is_audited(former.first, next_.last, audited) and (why := _find_doubt(former, next_, is_alone=is_alone)):
             outcomes.doubts.setdefault(ONE_LEADER, why)
-    for former, next_ in overlaps(beliefs):
+    for former, next_ in find_overlapping_beliefs(beliefs):
         if _is_audited(next_.first, former.last, audited):
             continue
         seconds = former.last.time - next_.first.time
@@ -168,7 +168,7 @@ def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[fl
             outcomes.doubts.setdefault(ONE_LEADER, why)
             continue
         successor = "another process of this name" if next_.name == former.name else next_.name
-        outcomes.violated(
+        outcomes.report_violation(
             ONE_LEADER,
             f"{former.name} believes that it holds Lease {former.lease} for at least {seconds:.1f} s "
             f"after {successor} has acquired it; only an audit log tells whether both have written",
@@ -184,7 +184,7 @@ def _is_audited(first: Entry, last: Entry, audited: tuple[float, float] | None) 
 
 def _find_doubt(former: Belief, successor: Belief, *, is_alone: bool) -> str:
     """Return why the logs cannot rule out that two beliefs overlap, or "" if they can."""
-    if _is_late(former, successor) and _may_be_two(former, successor):
+    if _outlasts_takeover(former, successor) and _may_be_two(former, successor):
         place = f"{former.last.log.path}:{former.last.line}"
         return f"{place} may be of any of the processes in that file, whose times go back: save each pod's log apart"
     if successor.first.kind is not Kind.ACQUIRES:

@@ -2,7 +2,7 @@
 
 Raft's properties hold only within one cluster, so raft.py would report false violations if it compared the wrong lines. Logs
 make that hard: a file may mix several members, an excerpt may lack the cluster id, the same lines may be saved twice, and a
-restore from a backup restarts the terms under the same id. `clusters_in` sorts this out.
+restore from a backup restarts the terms under the same id. `find_clusters` sorts this out.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries im
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
-OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.LEASE_ERROR, Kind.WORKS, Kind.EXITS)
+LEASE_KINDS = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.LEASE_ERROR, Kind.WORKS, Kind.EXITS)
 RESTORE_S = 600.0
 """The members of a cluster are restored one after the other, within this many seconds."""
 
@@ -56,11 +56,11 @@ class Cluster:
     is_configured: bool
     members: dict[str, list[Process]] = field(default_factory=lambda: defaultdict(list))
 
-    def name(self, member: str) -> str:
+    def name_member(self, member: str) -> str:
         """Return how messages refer to a member."""
         return self.members[member][0].name if member in self.members else f"member {member}"
 
-    def entries(self) -> list[tuple[str, Entry]]:
+    def list_entries(self) -> list[tuple[str, Entry]]:
         """Return all entries with their members, in the order of time."""
         found = [
             (member, entry) for member, processes in self.members.items() for process in processes for entry in process.entries
@@ -68,14 +68,16 @@ class Cluster:
         return sorted(found, key=lambda pair: pair[1].time)
 
 
-def clusters_in(logs: Sequence[Log]) -> list[Cluster]:
+def find_clusters(logs: Sequence[Log]) -> list[Cluster]:
     """Return the clusters in logs. A restored cluster counts as a new one even with the same id, since its terms restart."""
-    processes = sorted((process for log in logs for process in _processes(log)), key=lambda process: process.entries[0].time)
+    processes = sorted(
+        (process for log in logs for process in _split_into_processes(log)), key=lambda process: process.entries[0].time
+    )
     _complete(processes)
     by_id: dict[str, list[Process]] = defaultdict(list)
-    for process in _without_copies(processes):
+    for process in _drop_duplicates(processes):
         by_id[process.cluster].append(process)
-    return [cluster for same in by_id.values() for cluster in _between_restores(same)]
+    return [cluster for same in by_id.values() for cluster in _split_at_restores(same)]
 
 
 def name_entries(logs: Sequence[Log], clusters: Sequence[Cluster]) -> dict[Entry, str]:
@@ -86,10 +88,10 @@ def name_entries(logs: Sequence[Log], clusters: Sequence[Cluster]) -> dict[Entry
         by_log[process.entries[0].log].add(process.name)
     names = {entry: min(by_log[log]) if len(by_log[log]) == 1 else log.name for log in logs for entry in log.entries}
     names |= {entry: process.name for process in processes for entry in process.entries}
-    return names | {entry: entry.log.name for entry in names if entry.kind in OF_LEASES}
+    return names | {entry: entry.log.name for entry in names if entry.kind in LEASE_KINDS}
 
 
-def _processes(log: Log) -> Iterator[Process]:
+def _split_into_processes(log: Log) -> Iterator[Process]:
     """Yield the processes in a log, which may have several members one after the other, or mixed.
 
     Entries that precede a start or any member's id wait, and join the next process.
@@ -100,7 +102,7 @@ def _processes(log: Log) -> Iterator[Process]:
     temporary = find_temporary(log)
     for index, (entry, following) in enumerate(pairwise([*log.entries, None])):
         assert entry is not None
-        if entry.kind in OF_LEASES or entry in temporary:
+        if entry.kind in LEASE_KINDS or entry in temporary:
             continue
         if entry.kind is Kind.NAME:
             name = entry.other
@@ -150,7 +152,7 @@ def _complete(processes: Sequence[Process]) -> None:
         members[process.entries[0].log.name].add(process.member)
     for process in processes:
         if process.member not in clusters:
-            group = _connected(process.member, peers)
+            group = _find_connected(process.member, peers)
             # Without any known cluster id, the lowest member id stands for the group.
             known_ids = [clusters[member] for member in group if member in clusters]
             clusters |= dict.fromkeys(group - clusters.keys(), min(known_ids or group))
@@ -169,7 +171,7 @@ def _assign_configurations(processes: Sequence[Process]) -> None:
                 process.is_configured = group.is_configured
 
 
-def _connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
+def _find_connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
     group = {member}
     pairs = set(peers)
     while more := {peer for pair in pairs if group & set(pair) for peer in pair} - group:
@@ -177,7 +179,7 @@ def _connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
     return group
 
 
-def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
+def _drop_duplicates(processes: Sequence[Process]) -> Iterator[Process]:
     """Merge processes whose lines were saved twice, as from kubectl and from the node."""
     kept: dict[str, Process] = {}
     for process in processes:
@@ -198,7 +200,7 @@ def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
         yield process
 
 
-def _between_restores(processes: Sequence[Process]) -> list[Cluster]:
+def _split_at_restores(processes: Sequence[Process]) -> list[Cluster]:
     """Start a new cluster at each restore from a backup.
 
     A restored member starts in term 1. So does one that has lost its disk, but then the others keep their state.
@@ -209,7 +211,7 @@ def _between_restores(processes: Sequence[Process]) -> list[Cluster]:
         had_terms = any(
             (entry.term or 0) > 1 for earlier in clusters[-1].members.get(process.member, ()) for entry in earlier.entries
         )
-        if had_terms and _is_new(process) and not _others_go_on(process, clusters[-1], processes[index + 1 :]):
+        if had_terms and _is_new(process) and not _have_others_kept_state(process, clusters[-1], processes[index + 1 :]):
             clusters.append(new_cluster())
         clusters[-1].members[process.member].append(process)
     return clusters
@@ -219,7 +221,7 @@ def _is_new(process: Process) -> bool:
     return process.start is not None and process.start.term in (0, 1)
 
 
-def _others_go_on(process: Process, cluster: Cluster, later: Sequence[Process]) -> bool:
+def _have_others_kept_state(process: Process, cluster: Cluster, later: Sequence[Process]) -> bool:
     """Whether another member has kept its state while this process starts from scratch."""
     began = process.entries[0].time
     for member, processes in cluster.members.items():

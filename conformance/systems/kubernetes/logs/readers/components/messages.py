@@ -66,7 +66,7 @@ class Pattern(NamedTuple):
     hint: str = ""
 
 
-class Found(NamedTuple):
+class MessageMatch(NamedTuple):
     """A pattern that matches a text, with its groups, and the offset `at` which it matches."""
 
     pattern: Pattern
@@ -270,13 +270,13 @@ def has_keyword(text: str) -> bool:
     return any(map(text.__contains__, _KEYWORDS))
 
 
-def find_message(text: str) -> Found | None:
+def find_message(text: str) -> MessageMatch | None:
     """Return the first pattern that matches anywhere in a text."""
     is_short = len(text) < SHORT_TEXT
     candidates = _find_candidates(text.encode(errors="replace").translate(None, _DIGITS)) if is_short else PATTERNS
     for pattern in candidates:
         if pattern.keyword in text and (found := _compile(pattern.expression).search(text)):
-            return Found(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword))
+            return MessageMatch(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword))
     return None
 
 

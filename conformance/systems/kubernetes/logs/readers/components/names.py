@@ -26,13 +26,13 @@ def name_logs(logs: Sequence[Log]) -> None:
     """Name the logs. Those that would share a name are told apart by the nearest folders in which their paths differ."""
     by_name: dict[str, list[Log]] = defaultdict(list)
     for log in logs:
-        file = _find_place(log)[-1]
+        file = _find_naming_path(log)[-1]
         log.name = "/".join(filter(None, (log.origin.name, file))) if log.origin.file else log.origin.name or file
         by_name[log.name].append(log)
     for namesakes in by_name.values():
         # An export may spread the lines of one pod over a folder for each hour.
         if not (all(log.origin.name for log in namesakes) and are_successive(namesakes)):
-            _tell_apart([(log, _find_place(log, is_whole=True)) for log in namesakes])
+            _tell_apart([(log, _find_naming_path(log, is_whole=True)) for log in namesakes])
 
 
 def are_successive(logs: Sequence[Log]) -> bool:
@@ -41,7 +41,7 @@ def are_successive(logs: Sequence[Log]) -> bool:
     return all(earlier[1] <= later[0] for earlier, later in pairwise(periods))
 
 
-def _find_place(log: Log, *, is_whole: bool = False) -> list[str]:
+def _find_naming_path(log: Log, *, is_whole: bool = False) -> list[str]:
     """Return a log's path up to the part that names it. The kubelet and must-gather name the folder of a pod, not the file."""
     path = PurePath(log.origin.file or log.path)
     folders = [*PurePath(log.path).parent.parts] if is_whole and log.origin.file else []

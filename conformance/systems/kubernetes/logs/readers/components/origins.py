@@ -38,7 +38,7 @@ class Origin(NamedTuple):
     file: str = ""
     pid: str = ""
 
-    def within(self, outer: Origin) -> Origin:
+    def add_envelope(self, outer: Origin) -> Origin:
         """Return this origin, completed with that of its envelope."""
         name = _join([*outer.name.split("/"), *self.name.split("/")]) if outer.name and self.name else outer.name or self.name
         return Origin(name, self.file or outer.file, self.pid or outer.pid)
@@ -72,7 +72,7 @@ def read_words(header: str) -> Origin:
     hosts = _HOST.findall(header)
     names = [word for word in words if (_NAME.search(word) or word in hosts) and not _NOT_A_NAME.fullmatch(word)]
     pid = _PID.search(header)
-    return labelled.within(Origin(_join(part for name in names for part in name.split("/")), pid=pid[1] if pid else ""))
+    return labelled.add_envelope(Origin(_join(part for name in names for part in name.split("/")), pid=pid[1] if pid else ""))
 
 
 def _find_first(fields: Fields, paths: Iterable[str]) -> str:

@@ -31,8 +31,8 @@ class Outcomes:
     doubts: dict[str, str] = field(default_factory=dict)
     violations: list[tuple[Entry, Violation]] = field(default_factory=list)
 
-    def violated(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
+    def report_violation(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
         """Note a violation, which the last of the lines completes."""
         self.checked.add(id_)
-        evidence = [entry.evidence(what) for entry, what in (lines[-1], *lines[:-1])]
+        evidence = [entry.to_evidence(what) for entry, what in (lines[-1], *lines[:-1])]
         self.violations.append((lines[-1][0], Violation(id_, reason, evidence)))

@@ -32,13 +32,13 @@ class Witness(NamedTuple):
     entry: Entry
 
 
-def witnesses(cluster: Cluster) -> Iterator[Witness]:
+def find_leader_witnesses(cluster: Cluster) -> Iterator[Witness]:
     """Yield the lines that name a leader, in the order of time.
 
     Before version 1.7, hashicorp/raft names the term only when it becomes a candidate.
     """
     candidacies: dict[str, int | None] = {}
-    for member, entry in cluster.entries():
+    for member, entry in cluster.list_entries():
         if entry.kind is Kind.ENTERS:
             candidacies[member] = entry.term
         elif entry.kind is Kind.WINS and (term := entry.term or candidacies.get(member)):
@@ -52,43 +52,45 @@ def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
     _check_leaders(cluster, outcomes)
     for member, processes in cluster.members.items():
         if processes[0].is_etcd:
-            _check_terms(cluster.name(member), processes, outcomes)
+            _check_terms(cluster.name_member(member), processes, outcomes)
             _check_votes(cluster, member, outcomes)
-            _check_log(cluster.name(member), processes, outcomes)
+            _check_log(cluster.name_member(member), processes, outcomes)
 
 
-def check_strangers(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
+def check_across_clusters(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
     """Put `election_safety` in doubt if a term of hashicorp/raft has two wins, which may or may not be in one cluster."""
     first: dict[tuple[str, int], tuple[Cluster, Witness]] = {}
     for cluster in clusters:
         if not cluster.logger:
             continue
-        for witness in witnesses(cluster):
+        for witness in find_leader_witnesses(cluster):
             other, earlier = first.setdefault((cluster.logger, witness.term), (cluster, witness))
             is_repeated = earlier.member == witness.member and witness.entry.kind is Kind.WINS
             if is_repeated and witness.entry.log is earlier.entry.log and witness.entry.time != earlier.entry.time:
                 why = f"{witness.entry.log.path} has two wins of term {witness.term}, but does not tell its servers apart"
                 outcomes.doubts.setdefault(ELECTION_SAFETY, why)
             if other.id != cluster.id and not (other.is_configured and cluster.is_configured):
-                both = f"{other.name(earlier.leader)} and {cluster.name(witness.leader)} both win term {witness.term}"
+                both = (
+                    f"{other.name_member(earlier.leader)} and {cluster.name_member(witness.leader)} both win term {witness.term}"
+                )
                 why = f"{both}, but may be in two clusters: add their logs from the start, or check each cluster alone"
                 outcomes.doubts.setdefault(ELECTION_SAFETY, why)
 
 
 def _check_leaders(cluster: Cluster, outcomes: Outcomes) -> None:
     by_term: dict[int, dict[str, Witness]] = {}
-    for witness in witnesses(cluster):
+    for witness in find_leader_witnesses(cluster):
         if len(cluster.members) > 1:
             outcomes.checked.add(ELECTION_SAFETY)
         by_term.setdefault(witness.term, {}).setdefault(witness.leader, witness)
     for term, leaders in by_term.items():
         if len(leaders) > 1:
-            names = [cluster.name(leader) for leader in leaders]
+            names = [cluster.name_member(leader) for leader in leaders]
             lines = []
             for witness, name in zip(leaders.values(), names, strict=True):
                 action = "wins" if witness.member == witness.leader else f"follows {name} in"
-                lines.append((witness.entry, f"{cluster.name(witness.member)} {action} term {term}"))
-            outcomes.violated(ELECTION_SAFETY, f"{' and '.join(names)} are both leader of term {term}", *lines)
+                lines.append((witness.entry, f"{cluster.name_member(witness.member)} {action} term {term}"))
+            outcomes.report_violation(ELECTION_SAFETY, f"{' and '.join(names)} are both leader of term {term}", *lines)
 
 
 def _check_terms(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
@@ -118,13 +120,13 @@ def _report_term(name: str, entry: Entry, earlier: Entry | None, outcomes: Outco
         outcomes.obstacles.setdefault(MONOTONE_TERM, why)
         return
     now = f"{name} {'restarts' if entry.kind is Kind.START else 'is'} in term {entry.term}"
-    outcomes.violated(
+    outcomes.report_violation(
         MONOTONE_TERM, f"{now} after term {earlier.term}", (earlier, f"{name} is in term {earlier.term}"), (entry, now)
     )
 
 
 def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
-    name = cluster.name(member)
+    name = cluster.name_member(member)
     votes = dict[int, tuple[str, Entry]]()
     for process in cluster.members[member]:
         unsent: set[int] = set()
@@ -139,9 +141,10 @@ def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
             first = votes.setdefault(entry.term, vote)
             unsent = {entry.term}
             if first[0] != vote[0]:
-                both = [(line, f"{name} votes for {cluster.name(candidate)}") for candidate, line in (first, vote)]
-                reason = f"{name} votes for {cluster.name(first[0])} and for {cluster.name(vote[0])} in term {entry.term}"
-                outcomes.violated(ONE_VOTE, reason, *both)
+                both = [(line, f"{name} votes for {cluster.name_member(candidate)}") for candidate, line in (first, vote)]
+                first_choice = cluster.name_member(first[0])
+                reason = f"{name} votes for {first_choice} and for {cluster.name_member(vote[0])} in term {entry.term}"
+                outcomes.report_violation(ONE_VOTE, reason, *both)
         for term in unsent:  # The process may have crashed before it stored its last vote. Then it never sent it.
             del votes[term]
 
@@ -156,16 +159,18 @@ def _check_log(name: str, processes: Sequence[Process], outcomes: Outcomes) -> N
     for entry in entries:
         # `last` and `offered` are (term, index), or () if the line lacks them. So `() < x` tests that x is known.
         if entry.last and entry.commit > entry.last[1]:
-            outcomes.violated(DURABLE, f"{name} has lost entries up to its commit index {entry.commit}", _cite_log(entry))
+            outcomes.report_violation(DURABLE, f"{name} has lost entries up to its commit index {entry.commit}", _cite_log(entry))
         elif (
             previous
             and () < entry.last < previous.last
             and (previous.term or 0) <= (entry.term or 0)
             and previous.time <= entry.time
         ):
-            outcomes.violated(DURABLE, f"{name} has lost entries that it had stored", _cite_log(previous), _cite_log(entry))
+            outcomes.report_violation(
+                DURABLE, f"{name} has lost entries that it had stored", _cite_log(previous), _cite_log(entry)
+            )
         if () < entry.offered < entry.last:
-            outcomes.violated(UP_TO_DATE, f"{name} votes for a candidate whose log is behind its own", _cite_log(entry))
+            outcomes.report_violation(UP_TO_DATE, f"{name} votes for a candidate whose log is behind its own", _cite_log(entry))
         previous = entry
 
 

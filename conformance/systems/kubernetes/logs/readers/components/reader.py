@@ -1,7 +1,7 @@
 """The entry point for parsing ordinary component logs: turns files into a `Log` of recognized entries for each process.
 
 sources.py gives `ComponentLogs` all text that is no audit log or watch. records.py splits it into records, and headers.py
-extracts the message, time and process of each. After the last file, `finished` completes the dates and names of all logs.
+extracts the message, time and process of each. After the last file, `finish` completes the dates and names of all logs.
 
 A recognized message without a time or a subject cannot be checked. It is kept as `Unplaced`, so that it prevents a verdict of
 `holds`.
@@ -21,13 +21,13 @@ from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import AT_ONCE_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Found, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind, MessageMatch
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import name_logs
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import Origin
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.records import BEGINNING, find_records, read_lines
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.records import DETECTION_LINES, find_records, read_lines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.wrappers import join_wrappers
 
@@ -89,10 +89,10 @@ class ComponentLogs:
 
     def read_line(self, path: str, number: int, line: bytes) -> None:
         """Read a further line of a file. It stands among the events of an audit log or a watch."""
-        has_headings = self._files[path].has_headings or number <= BEGINNING
+        has_headings = self._files[path].has_headings or number <= DETECTION_LINES
         self._take(path, read_lines([(number, line)], has_headings=has_headings))
 
-    def watch(self, path: str, chunks: Iterable[bytes], limits: Limits) -> Iterator[bytes]:
+    def scan_export(self, path: str, chunks: Iterable[bytes], limits: Limits) -> Iterator[bytes]:
         """Pass on the chunks of an export of audit events. If it also has ordinary lines, read the file again for those."""
         is_mixed = False
         for chunk in chunks:
@@ -125,7 +125,7 @@ class ComponentLogs:
                     time = file.dated
                 # A line's own label says more than a heading that a person has written.
                 is_under_heading = file.heading.file and not (file.is_by_hand and origin.name)
-                self._add(path, line, Message(found, time, origin.within(file.heading) if is_under_heading else origin))
+                self._add(path, line, Message(found, time, origin.add_envelope(file.heading) if is_under_heading else origin))
 
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message
@@ -142,7 +142,7 @@ class ComponentLogs:
             if found:
                 _append(log, _make_entry(log, line, found, time, origin.pid))
 
-    def finished(self, near: float | None) -> list[Log]:
+    def finish(self, near: float | None) -> list[Log]:
         """Return all logs, with complete dates and names. `near` helps to choose the year of times that lack one."""
         logs = join_wrappers([log for log in self._logs.values() if log.entries])
         complete_dates(logs, near)
@@ -163,7 +163,7 @@ def _has_ordinary_line(chunk: bytes) -> bool:
     return False
 
 
-def _make_entry(log: Log, line: int, found: Found, time: Time, pid: str) -> Entry:
+def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) -> Entry:
     pattern = found.pattern
     groups = found.groups
     term = groups.get("term")
@@ -189,7 +189,7 @@ def _append(log: Log, entry: Entry) -> None:
     if entry.kind in _REPEATED:
         key = entry.hint, "" if entry.hint else entry.other
         first = log.bursts.get(key)
-        if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else AT_ONCE_S):
+        if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else SIMULTANEOUS_S):
             first.count += 1
             return
         log.bursts[key] = entry

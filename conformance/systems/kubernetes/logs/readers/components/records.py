@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
 
-from kubeproof.conformance.run.ndjson import line_ends
+from kubeproof.conformance.run.ndjson import count_newlines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Document, Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields import Fields, decode_object, find_layout, flatten
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading, begins_with_heading, find_headings
@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 Blocks = Iterable[tuple[int, bytes]]
 """Whole lines, with the number of the first."""
 
-BEGINNING = 20
+DETECTION_LINES = 20
 """The format of a file is detected from this many lines, since a prompt or a title may come first."""
 LONGEST_ENTRY = 1000
 """No record of journalctl or gcloud has more lines."""
@@ -41,7 +41,7 @@ def find_records(chunks: Iterable[bytes]) -> Iterator[Record | tuple[int, Headin
     """Yield the records and the headings of a file, whose chunks end with a line."""
     blocks = _number_lines(chunks)
     first = next(blocks, (1, b""))
-    beginning = [line.rstrip() for line in first[1].lstrip().split(b"\n", BEGINNING)[:BEGINNING]]
+    beginning = [line.rstrip() for line in first[1].lstrip().split(b"\n", DETECTION_LINES)[:DETECTION_LINES]]
     blocks = chain([first], blocks)
     title = next((line for line in beginning if not line.startswith(b"sep=")), b"").decode(errors="replace")  # a line for Excel
     if any(_OPENS_JSON.fullmatch(line) for line in beginning):
@@ -62,7 +62,7 @@ def _number_lines(chunks: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
         if not chunk.isspace():
             # PowerShell appends in UTF-16 to a file of any encoding.
             yield number, _LONE_ZERO.sub(b"", chunk) if b"\0" in chunk else chunk
-        number += line_ends(chunk)
+        number += count_newlines(chunk)
 
 
 def _split_lines(blocks: Blocks) -> Iterator[tuple[int, str]]:
@@ -81,7 +81,7 @@ def read_lines(blocks: Blocks, *, has_headings: bool) -> Iterator[Record | tuple
         headings = dict(find_headings(block)) if has_headings else {}
         counted = 0
         for start in sorted({*line_starts, *headings}):
-            number += line_ends(block[counted:start])
+            number += count_newlines(block[counted:start])
             counted = start
             end = block.find(b"\n", start)
             if start in headings:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import OF_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import LEASE_KINDS
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
     DURABLE,
@@ -37,7 +37,7 @@ _LACKING = {Kind.SOME_LEASE: "does not name its Lease", Kind.SOME_TERM: "does no
 
 def list_concerned(kinds: Collection[Kind]) -> list[str]:
     """Return the properties of Raft, that of Leases, or all if the kinds of the messages do not tell."""
-    ids = {ONE_LEADER if kind in OF_LEASES else _PROPERTIES.get(kind) for kind in kinds} - {None}
+    ids = {ONE_LEADER if kind in LEASE_KINDS else _PROPERTIES.get(kind) for kind in kinds} - {None}
     if ids == {ONE_LEADER}:
         return [ONE_LEADER]
     of_raft = [ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE]

@@ -18,7 +18,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, Exchange
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import ResponseMismatch
 from tests.recorded import TESTDATA, needs_recordings
 
 GIVEN = TESTDATA / "kubernetes-answers" / "api"
@@ -274,7 +274,7 @@ def first_rejected(lines: list[Line]) -> int | None:
     for number, line in enumerate(lines):
         try:
             checker.take(number, exchange(line))
-        except OtherAnswer:
+        except ResponseMismatch:
             return number
     return None
 

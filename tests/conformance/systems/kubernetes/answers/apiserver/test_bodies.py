@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body, shown_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body, encode_trace_body
 
 
 @pytest.mark.parametrize(
@@ -21,10 +21,10 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import se
     ],
 )
 def test_a_body_is_shown_and_sent_again(body: bytes, shown: Any) -> None:
-    assert shown_body(body) == shown
-    assert sent_body(shown) == body
+    assert encode_trace_body(body) == shown
+    assert decode_trace_body(shown) == body
 
 
 def test_damaged_base64_is_an_error() -> None:
     with pytest.raises(ValueError, match="base64"):
-        sent_body({"base64": "a!"})
+        decode_trace_body({"base64": "a!"})

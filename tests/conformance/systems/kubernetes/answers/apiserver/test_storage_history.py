@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.histories import REJECTED, UNKNOWN, Operation, judge
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel, request_of
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel, encode_storage_request
 from tests.recorded import TESTDATA, needs_recordings
 
 CASES = TESTDATA / "kubernetes-answers" / "storage" / "storage.ndjson"
@@ -21,7 +21,7 @@ def pod(uid: str, version: int | None = None) -> dict[str, Any]:
 
 
 def created(uid: str, answer: Any, call: int, end: int) -> Operation:
-    return Operation(uid, request_of({"op": "Create", "key": KEY, "object": pod(uid)}), answer, call, end)
+    return Operation(uid, encode_storage_request({"op": "Create", "key": KEY, "object": pod(uid)}), answer, call, end)
 
 
 def test_two_creations_at_the_same_time() -> None:
@@ -29,20 +29,24 @@ def test_two_creations_at_the_same_time() -> None:
     assert judge(StorageModel(), [one, other], Limits()).verdict == "holds"
     both = [one, other._replace(answer={"object": pod("v", 3)})]
     assert judge(StorageModel(), both, Limits()).verdict == "violated"
-    late = Operation("w", request_of({"op": "Get", "key": KEY}), {"error": "NotFound", "errorResourceVersion": 1}, 6, 7)
+    late = Operation(
+        "w", encode_storage_request({"op": "Get", "key": KEY}), {"error": "NotFound", "errorResourceVersion": 1}, 6, 7
+    )
     assert judge(StorageModel(), [one, late], Limits()).verdict == "violated"
 
 
 def test_an_explanation_has_only_what_excludes_the_answer() -> None:
     """A creation is lost. What happened to other objects has nothing to do with it."""
     b, c = ({"name": name, "namespace": "ns1", "uid": name} for name in "bc")
-    creations = [request_of({"op": "Create", "key": f"/pods/ns1/{each['name']}", "object": each}) for each in (b, c)]
+    creations = [encode_storage_request({"op": "Create", "key": f"/pods/ns1/{each['name']}", "object": each}) for each in (b, c)]
     history = [
         Operation("b", creations[0], {"object": b | {"resourceVersion": "2"}}, 0, 1),
         Operation("c", creations[1], UNKNOWN, 0),
         created("u", {"object": pod("u", 3)}, 2, 3),
-        Operation("w", request_of({"op": "Get", "key": "/pods/ns1/b"}), {"object": b | {"resourceVersion": "2"}}, 4, 5),
-        Operation("x", request_of({"op": "Get", "key": KEY}), {"error": "NotFound", "errorResourceVersion": 3}, 6, 7),
+        Operation(
+            "w", encode_storage_request({"op": "Get", "key": "/pods/ns1/b"}), {"object": b | {"resourceVersion": "2"}}, 4, 5
+        ),
+        Operation("x", encode_storage_request({"op": "Get", "key": KEY}), {"error": "NotFound", "errorResourceVersion": 3}, 6, 7),
     ]
     explanation = judge(StorageModel(), history, Limits()).explanation
     assert explanation is not None
@@ -56,7 +60,7 @@ def test_the_recorded_cases() -> None:
     model, state = StorageModel(), StorageModel.initial
     for line in CASES.read_text().splitlines()[1:]:
         case = json.loads(line)
-        request = request_of(case["request"])
+        request = encode_storage_request(case["request"])
         for wrong in case.get("wrong", ()):
             assert wrong == case["answer"] or model.step(state, request, wrong) is REJECTED, case["step"]
         assert model.step(state, request, UNKNOWN) is not REJECTED

@@ -59,7 +59,7 @@ def play(events: Iterable[tuple[Any, ...]], bugs: Bugs = AS_RELEASED) -> Story:
     for event in events:
         happen(story, event)
     story.start()
-    story.cluster.rest(60, 4000)
+    story.cluster.run_until_quiet(60, 4000)
     return story
 
 

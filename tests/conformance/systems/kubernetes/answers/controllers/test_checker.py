@@ -14,7 +14,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import Change, out_of_order
+from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import Change, find_misordered_change
 
 Line = dict[str, Any]
 HEAD = {"format": "kubernetes-answers", "version": 1, "of": "controllers", "scenario": "x", "controller": "replicaset"}
@@ -114,8 +114,8 @@ def test_order(names: str, wrong: tuple[str, str] | None) -> None:
         return Change("statefulset-controller", "create", "Pod", name)
 
     orders = {1: Counter([change("a"), change("b")]), 2: Counter([change("c")])}
-    assert out_of_order(map(change, names), orders) == (wrong and (change(wrong[0]), change(wrong[1])))
-    assert not out_of_order([Change("replicaset-controller", "create", "Pod", "c")], orders), "it promises no order"
+    assert find_misordered_change(map(change, names), orders) == (wrong and (change(wrong[0]), change(wrong[1])))
+    assert not find_misordered_change([Change("replicaset-controller", "create", "Pod", "c")], orders), "it promises no order"
 
 
 def test_what_varies_is_not_judged(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import told
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import narrate_step
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Placement, Step, Verb, Write
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from tests import commands
@@ -60,7 +60,7 @@ def test_a_stuck_drain_names_the_budget(tmp_path: Path) -> None:
 @pytest.mark.parametrize("verb", get_args(Verb))
 def test_every_write_names_its_object_in_words(verb: Verb) -> None:
     write = Write(verb, Ref("Pod", "default", "web-1"), "node-1", "why", 1, 2)
-    text = told(Step("drain", "drain", (write,), Placement((), ()), ""))
+    text = narrate_step(Step("drain", "drain", (write,), Placement((), ()), ""))
     assert "web-1" in text
     assert "_" not in text
 
