@@ -191,7 +191,7 @@ NO_COMMA = 'always=(Property("exclusive", "No two clients hold the lock.", exclu
         ("Message(SERVER,", "Message(7,", ": client 1, event acquire: expected a message to a component from 0 to 2, got 7"),
         ('Event("acquire")', '"acquire"', ": client 1, events: expected an Event, got 'acquire'"),
         ('Event("acquire")', 'Event("acquire", None, "tries")', "event acquire costs 'tries', and the model has no budget"),
-        ('return ("free", *', "return (*(), *", ": initial: expected a state for each of the 3 component_names, got 2"),
+        ('return ("free", *', "return (*(), *", ": initial: expected a state for each of the 3 names, got 2"),
         ('one == other == "holding"', "one.holds", "AttributeError: 'str' object has no attribute 'holds'"),
     ],
 )
