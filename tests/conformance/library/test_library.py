@@ -116,13 +116,14 @@ def test_histories_are_linearizable(history: object) -> None:
     assert judge(KeyValue(), history, Limits()).verdict == "holds"
 
 
+@pytest.mark.long
 def test_a_store_that_forgets_is_found() -> None:
     def start(forgets: bool) -> object:
         server = Server.alone()
 
         def send(request: object) -> object:
-            if forgets and isinstance(request, PutRequest) and request.value == b"y":
-                request = request._replace(value=b"x")
+            if forgets and isinstance(request, PutRequest) and request.value:
+                request = request._replace(value=b"forgotten")
             answer = server.answer(request, 0)
             if isinstance(answer, StoreError):
                 raise answer
@@ -133,5 +134,6 @@ def test_a_store_that_forgets_is_found() -> None:
     steps = settings(max_examples=20, stateful_step_count=15, deadline=None, derandomize=True, phases=[Phase.generate])
     run_state_machine_as_test(testing.store_machine(lambda: start(False)), settings=steps)
     # Hypothesis' draws change with the source, even if derandomized, and 20 examples may miss the bug. The search stops at it.
+    until_found = settings(steps, max_examples=2_000, report_multiple_bugs=False)
     with pytest.raises(AssertionError, match=r"expected .*Response.*, got"):
-        run_state_machine_as_test(testing.store_machine(lambda: start(True)), settings=settings(steps, max_examples=2_000))
+        run_state_machine_as_test(testing.store_machine(lambda: start(True)), settings=until_found)

@@ -20,7 +20,6 @@ OLD, FORGETS, NEW = "0.3.11", "0.3.14", "0.3.17"
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.long,
     pytest.mark.skipif(
         not all(map(versions.is_installed, (OLD, FORGETS, NEW))), reason="pysyncobj is not installed: `kubeproof adapters`"
     ),
