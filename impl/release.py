@@ -114,6 +114,16 @@ class Behaviour(Enum):
 
     # ---- controllers
 
+    STATEFUL_SET_STATUS_RETRIED = Row(
+        Release.V1_34,
+        "After a conflict, a StatefulSet gets the same status on a newer version from the cache.",
+        "pkg/controller/statefulset/stateful_set_status_updater.go",
+    )
+    TERMINATING_PODS_EVICTED = Row(
+        Release.V1_34,
+        "A taint also evicts pods that are terminating already.",
+        "pkg/controller/tainteviction/taint_eviction.go",
+    )
     TERMINATING_REPLICAS = Row(
         Release.V1_35,
         "ReplicaSets and Deployments report `status.terminatingReplicas`.",
@@ -133,6 +143,12 @@ class Behaviour(Enum):
         "pkg/controller/job/job_controller.go, syncJob",
         is_in_mix=True,
         gates=("MutableSchedulingDirectivesForSuspendedJobs",),
+    )
+    ACTIVE_PODS_COUNTED_IN_BACKOFF = Row(
+        Release.V1_36,
+        "A Job that delays a new pod still reports its active ones. Otherwise it reports none, which fails if any is ready.",
+        "pkg/controller/job/job_controller.go, manageJob",
+        is_in_mix=True,
     )
     EXISTING_JOBS_ADOPTED = Row(
         Release.V1_37,

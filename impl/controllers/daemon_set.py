@@ -8,6 +8,7 @@ there is nothing of that, it goes on with a rolling update: an old pod is delete
 from __future__ import annotations
 
 from collections.abc import Generator, Hashable, Iterable, Sequence
+from enum import Enum, auto
 from functools import partial
 from typing import NamedTuple
 
@@ -33,13 +34,23 @@ from kubeproof.impl.controllers.daemon_update import Changes, Daemons, replace_o
 from kubeproof.impl.controllers.pods import available_in_s, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, history_of, latest_revision
 from kubeproof.impl.controllers.statuses import force_status
-from kubeproof.impl.controllers.template_hash import Hashed, keep, template_hash
+from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
 from kubeproof.impl.controllers.ties import Pick, first
 
 BURST = 250
 """The most pods that one step creates or deletes."""
 FIRST_DELAY_S, DELAY_MAX_S = 1.0, 900.0
 """How long a failed pod stays before it is replaced, when the one before it has failed too. It doubles each time."""
+
+
+class Stage(Enum):
+    """Where a step starts. syncDaemonSet reads the cache anew for each stage, so each may act on a later view."""
+
+    MANAGE = auto()
+    UPDATE = auto()
+    CLEAN_UP = auto()
+    STATUS = auto()
+    """This is all that runs while the controller expects its own writes of pods. It does not observe the generation."""
 
 
 class Backoff(NamedTuple):
@@ -57,12 +68,14 @@ class Memory(NamedTuple):
     backoffs: tuple[Backoff, ...] = ()
 
 
-def _reconcile(pick: Pick, hashed: Hashed, view: View, memory: Memory | None, key: Key, now: float) -> Step:
+def _reconcile(
+    pick: Pick, hashed: Hashed, hasher: TemplateHash, stage: Stage, view: View, memory: Memory | None, key: Key, now: float
+) -> Step:
     daemon_set = view.get(DAEMON_SETS, key)
     if daemon_set is None or is_deleted(daemon_set):
         return None
     history = yield from history_of(view, daemon_set, DAEMON_SETS)
-    new_hash = partial(template_hash, hashed(daemon_set["spec"]["template"]), daemon_set["status"].get("collisionCount"))
+    new_hash = partial(hasher, hashed(daemon_set["spec"]["template"]), daemon_set["status"].get("collisionCount"))
     latest = yield from latest_revision(daemon_set, history, REVISION_LABEL, new_hash)
     if latest is None:
         yield from _count_collision(daemon_set)
@@ -74,16 +87,22 @@ def _reconcile(pick: Pick, hashed: Hashed, view: View, memory: Memory | None, ke
     daemons = Daemons(daemon_set, hash_, fits, by_target(found), now)
     memory = _without_outdated(memory, daemon_set, now)
     changes, backoffs = _correct(daemons, {each.node: each for each in memory.backoffs})
-    if not any(changes) and daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
+    if stage is not Stage.MANAGE:
+        changes = Changes([], [])
+    is_rolling = daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate"
+    if is_rolling and stage in (Stage.MANAGE, Stage.UPDATE) and not any(changes):
         changes = replace_outdated(daemons, pick)
     created, problem = yield from _apply(daemons, changes)
-    if not problem:
+    if not problem and stage is not Stage.STATUS:
         try:
             yield from _clean_up(daemon_set, [each for each in history if each["data"] != latest["data"]], found)
         except Failed as error:
             problem = str(error)
     # updateDaemonSetStatus reads the cache again, which usually has the new pods by then.
-    yield from force_status(DAEMON_SETS, daemon_set, _status(daemons._replace(pods=by_target([*found, *created]))))
+    status = _status(daemons._replace(pods=by_target([*found, *created])))
+    if stage is Stage.STATUS:
+        status["observedGeneration"] = daemon_set["status"].get("observedGeneration", 0)
+    yield from force_status(DAEMON_SETS, daemon_set, status)
     waits = [each.since + each.delay_s - now for each in backoffs]
     waits.append(available_in_s(found, daemon_set["spec"].get("minReadySeconds", 0), now) or 0)
     after_s = min((wait for wait in waits if wait > 0), default=None)
@@ -214,7 +233,9 @@ def _is_wrong(fit: Fit, *, is_present: bool) -> bool:
     return not fit.stays if is_present else fit.runs
 
 
-def daemon_set(pick: Pick = first, hashed: Hashed = keep) -> Controller:
+def daemon_set(
+    pick: Pick = first, hashed: Hashed = keep, hasher: TemplateHash = template_hash, stage: Stage = Stage.MANAGE
+) -> Controller:
     """The controller for all DaemonSets. `pick` decides which nodes a rolling update takes next."""
     watches = (
         Watched(DAEMON_SETS),
@@ -222,9 +243,8 @@ def daemon_set(pick: Pick = first, hashed: Hashed = keep) -> Controller:
         Watched(NODES, _node_keys),
         Watched(CONTROLLER_REVISIONS, _revision_keys),
     )
-    return Controller(
-        "daemon-set-controller", watches, partial(_reconcile, pick, hashed), expects=(PODS,), consistent_in=(DAEMON_SETS,)
-    )
+    reconcile = partial(_reconcile, pick, hashed, hasher, stage)
+    return Controller("daemon-set-controller", watches, reconcile, expects=(PODS,), consistent_in=(DAEMON_SETS,))
 
 
 DAEMON_SET = daemon_set()

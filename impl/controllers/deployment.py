@@ -33,14 +33,14 @@ from kubeproof.impl.controllers.deployment_status import is_complete, pause_or_r
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size
-from kubeproof.impl.controllers.template_hash import Hashed, keep
+from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
 
 Resizing = Generator[Request, Response, Object]
 RETRIES = Retries(attempts=15)
 """After almost three minutes of errors, a Deployment waits for the next change (handleErr)."""
 
 
-def _reconcile(fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(fixes: Fixes, hasher: TemplateHash, view: View, _memory: None, key: Key, now: float) -> Step:
     deployment = view.get(DEPLOYMENTS, key)
     if deployment is None:
         return None
@@ -61,16 +61,16 @@ def _reconcile(fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key
         if not is_rolling:
             yield from _scale(rollout)
         elif rollout.recreates:
-            rollout = yield from _recreate(fixes, hashed, view, rollout, now)
+            rollout = yield from _recreate(fixes, hasher, view, rollout, now)
         else:
-            rollout = yield from _roll(fixes, hashed, view, rollout, now)
+            rollout = yield from _roll(fixes, hasher, view, rollout, now)
     return Next(after_s=(yield from report(rollout, now, view.release, is_rolling=is_rolling)))
 
 
-def _roll(fixes: Fixes, hashed: Hashed, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
+def _roll(fixes: Fixes, hasher: TemplateHash, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
     """Take one step of a rolling update. The step that creates a ReplicaSet may also shrink the old ones (rolloutRolling)."""
     if rollout.newest is None:
-        rollout = yield from create_newest(view, rollout, rollout.newest_size(0), now, hashed)
+        rollout = yield from create_newest(view, rollout, rollout.newest_size(0), now, hasher)
     assert rollout.newest is not None
     present = size(rollout.newest)
     wanted = min(rollout.replicas, rollout.newest_size(present))
@@ -108,7 +108,9 @@ def _shrink_old(rollout: Rollout, newest: Object) -> Generator[Request, Response
     return has_shrunk
 
 
-def _recreate(fixes: Fixes, hashed: Hashed, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
+def _recreate(
+    fixes: Fixes, hasher: TemplateHash, view: View, rollout: Rollout, now: float
+) -> Generator[Request, Response, Rollout]:
     """Take one step of the strategy Recreate: no new pod exists before the last old one is gone, unless that has ended."""
     active = [each for each in rollout.old if size(each)]
     for each in active:
@@ -117,7 +119,7 @@ def _recreate(fixes: Fixes, hashed: Hashed, view: View, rollout: Rollout, now: f
     if active or any(each["status"]["replicas"] for each in rollout.old) or not all(map(has_ended, old_pods)):
         return rollout
     if rollout.newest is None:
-        return (yield from create_newest(view, rollout, rollout.replicas, now, hashed))
+        return (yield from create_newest(view, rollout, rollout.replicas, now, hasher))
     if size(rollout.newest) != rollout.replicas:
         yield from _resize(rollout, rollout.newest, rollout.replicas)
     if is_complete(rollout, rollout.deployment["status"]):
@@ -160,8 +162,14 @@ def _in_proportion(rollout: Rollout, active: Iterable[Object]) -> Iterable[tuple
     sizes, remaining = [], change
     for each in by_size:
         before = max_size(each) or rollout.deployment["status"].get("replicas", 0)
-        share = _rounded(size(each) * total / before) - size(each) if before else 0
-        share = min(share, remaining) if change > 0 else max(share, remaining) if change else 0
+        # Once nothing remains, no ReplicaSet changes, not even in the other direction (GetReplicaSetProportion).
+        if not total:
+            share = -size(each)
+        elif before and remaining:
+            share = _rounded(size(each) * total / before) - size(each)
+        else:
+            share = 0
+        share = min(share, remaining) if change > 0 else max(share, remaining)
         sizes.append(size(each) + share)
         remaining -= share
     sizes[0] = max(0, sizes[0] + remaining)
@@ -203,13 +211,12 @@ def _pod_keys(view: View, change: Change) -> Iterable[Key]:
                 yield key_of(deployment)
 
 
-def deployment_controller(fixes: Fixes = NO_FIXES, hashed: Hashed = keep) -> Controller:
+def deployment_controller(fixes: Fixes = NO_FIXES, hashed: Hashed = keep, hasher: TemplateHash = template_hash) -> Controller:
     """Return the controller for all Deployments."""
     replica_sets = Watched(REPLICA_SETS, claimer_keys("Deployment", DEPLOYMENTS))
     watches = (Watched(DEPLOYMENTS), replica_sets, Watched(PODS, _pod_keys))
-    return fixes.apply(
-        Controller("deployment-controller", watches, partial(_reconcile, fixes, hashed), expects=(), retries=RETRIES)
-    )
+    reconcile = partial(_reconcile, fixes, lambda template, collisions: hasher(hashed(template), collisions))
+    return fixes.apply(Controller("deployment-controller", watches, reconcile, expects=(), retries=RETRIES))
 
 
 DEPLOYMENT = deployment_controller()

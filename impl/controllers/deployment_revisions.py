@@ -13,7 +13,7 @@ from kubeproof.impl.controllers.batches import is_namespace_terminating
 from kubeproof.impl.controllers.deployment_status import progressing, written
 from kubeproof.impl.controllers.pods import condition, reference_to
 from kubeproof.impl.controllers.rollout import DESIRED, HASH, Rollout, template_of
-from kubeproof.impl.controllers.template_hash import Hashed, keep, template_hash
+from kubeproof.impl.controllers.template_hash import TemplateHash, template_hash
 
 MAXIMUM = "deployment.kubernetes.io/max-replicas"
 REVISION = "deployment.kubernetes.io/revision"
@@ -74,10 +74,10 @@ def update_newest(rollout: Rollout, now: float) -> Generator[Request, Response, 
 
 
 def create_newest(
-    view: View, rollout: Rollout, replicas: int, now: float, hashed: Hashed = keep
+    view: View, rollout: Rollout, replicas: int, now: float, hasher: TemplateHash = template_hash
 ) -> Generator[Request, Response, Rollout]:
     """Create the ReplicaSet of a new template."""
-    deployment, new = rollout.deployment, _new_replica_set(rollout, replicas, hashed)
+    deployment, new = rollout.deployment, _new_replica_set(rollout, replicas, hasher)
     response = yield create(REPLICA_SETS.path(deployment["metadata"]["namespace"]), new)
     name = new["metadata"]["name"]
     if response.code == 409:
@@ -105,9 +105,9 @@ def _existing(view: View, rollout: Rollout, name: str) -> Generator[Request, Res
     raise Failed(f"the name {name} is used by another ReplicaSet")
 
 
-def _new_replica_set(rollout: Rollout, replicas: int, hashed: Hashed) -> Object:
+def _new_replica_set(rollout: Rollout, replicas: int, hasher: TemplateHash) -> Object:
     deployment, spec = rollout.deployment, rollout.deployment["spec"]
-    hash_ = template_hash(hashed(spec["template"]), deployment["status"].get("collisionCount"))
+    hash_ = hasher(spec["template"], deployment["status"].get("collisionCount"))
     labels = (spec["template"]["metadata"].get("labels") or {}) | {HASH: hash_}
     selector, name = spec["selector"], deployment["metadata"]["name"]
     replica_set = {

@@ -16,6 +16,8 @@ def end_pod(
     metadata, change = pod["metadata"], Object()
     if phase:
         change["phase"] = phase
+        if "generation" in metadata:
+            change["observedGeneration"] = metadata["generation"]
     if reason:
         condition = {"type": "DisruptionTarget", "status": "True", "reason": reason, "message": message}
         condition |= {"lastTransitionTime": timestamp(now)}

@@ -15,21 +15,22 @@ from kubeproof.impl.controllers import services
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, reference_to
 from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, planned, ports_key, written
+from kubeproof.impl.controllers.ties import Pick, first
 
 NAME = "endpointslice-controller.k8s.io"
 ZONE = "topology.kubernetes.io/zone"
 CLOSE = ("PreferClose", "PreferSameZone", "PreferSameNode")
 
 
-def endpoint_slices(options: Options) -> Controller:
-    """The controller for services that select pods."""
+def endpoint_slices(options: Options, pick: Pick = first) -> Controller:
+    """The controller for services that select pods. `pick` decides in which order new endpoints fill the slices."""
     watches = (
         Watched(SERVICES),
         Watched(PODS, services.services_of_pod),
         Watched(ENDPOINT_SLICES, _service_of_slice),
         Watched(NODES, no_keys),
     )
-    return Controller("endpointslice-controller", watches, partial(_reconcile, options.max_endpoints_per_slice))
+    return Controller("endpointslice-controller", watches, partial(_reconcile, options.max_endpoints_per_slice, pick))
 
 
 def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
@@ -40,7 +41,7 @@ def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
             yield Key(key_of(change.value).namespace, labels[SERVICE_NAME])
 
 
-def _reconcile(limit: int, view: View, known: frozenset[Key] | None, key: Key, _now: float) -> Step:
+def _reconcile(limit: int, pick: Pick, view: View, known: frozenset[Key] | None, key: Key, _now: float) -> Step:
     """`known` are the slices that the service had in the last step."""
     service = view.get(SERVICES, key)
     if service is None or not services.selects_pods(service):
@@ -50,6 +51,7 @@ def _reconcile(limit: int, view: View, known: frozenset[Key] | None, key: Key, _
         placed = [pod for pod in pods if _node(view, pod)]
         is_complete = len(placed) == len(pods)
         pods = placed
+    pods = [*pick(pods, len(pods))]
     own = [
         each
         for each in view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))

@@ -14,6 +14,7 @@ counted, Complete or Failed follows.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
+from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -49,6 +50,7 @@ from kubeproof.impl.controllers.job_progress import (
 )
 from kubeproof.impl.controllers.job_scaling import Outcome, Scaling, scale, untracked
 from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, is_terminating, phase
+from kubeproof.impl.controllers.ties import Pick, first
 from kubeproof.impl.release import Behaviour, Release
 
 NAME = "kubernetes.io/job-controller"
@@ -66,7 +68,21 @@ class Finished(NamedTuple):
     uid: str
 
 
-def _reconcile(view: View, memory: Backoff | Finished | None, key: Key | tuple[str, Key], now: float) -> Step:
+class Expectations(NamedTuple):
+    """The writes of earlier steps that the cache may still lack."""
+
+    has_pods: bool = False
+    """Whether creations or deletions are among them. The Job then neither scales nor fails."""
+    untracked: frozenset[Key] = frozenset()
+    """The pods whose finalizers were removed (finalizerExpectations)."""
+
+
+SATISFIED = Expectations()
+
+
+def _reconcile(
+    pick: Pick, expected: Expectations, view: View, memory: Backoff | Finished | None, key: Key | tuple[str, Key], now: float
+) -> Step:
     if not isinstance(key, Key):
         yield from _release(view, key[1])
         return None
@@ -77,29 +93,39 @@ def _reconcile(view: View, memory: Backoff | Finished | None, key: Key | tuple[s
     if memory == finished:
         return Next(finished)
     pods = yield from claim(job, JOBS, PODS, candidates(view, PODS, job), finalizer=FINALIZER)
+    # The order of the cache decides between pods that have made equal progress.
+    pods = [_drop_finalizers(pod) if key_of(pod) in expected.untracked else pod for pod in pick(pods, len(pods))]
     if "startTime" not in job["status"] and not job["spec"].get("suspend"):
         job = job | {"status": job["status"] | {"startTime": timestamp(now)}}
     progress = progress_of(job, pods)
     backoff = (memory if isinstance(memory, Backoff) else Backoff()).after(progress.new_successes, progress.new_failures)
     verdict, outcome = verdict_of(progress, now), Outcome()
+    may_scale = not is_deleted(job) and not expected.has_pods
+    may_complete = not (verdict and expected.has_pods)
     if verdict:
         outcome = yield from _end(progress.active)
-        verdict = None if outcome.problem else verdict
-    elif not is_deleted(job):
+        verdict = None if outcome.problem or expected.has_pods else verdict
+    elif may_scale:
         outcome = yield from scale(progress, backoff, now)
     active = len(progress.active) - len(outcome.deleted) + outcome.created
-    if verdict is None and not outcome.problem and is_complete(progress, active):
+    if outcome.after_s and not view.release.has(Behaviour.ACTIVE_PODS_COUNTED_IN_BACKOFF):
+        active = 0
+    if verdict is None and may_complete and not outcome.problem and is_complete(progress, active):
         verdict = Verdict(SUCCESS, "CompletionsReached", "Reached expected number of succeeded pods")
     counts = {
         "active": active,
         "ready": sum(map(is_ready, progress.active)) - sum(map(is_ready, outcome.deleted)),
         "terminating": sum(map(is_terminating, pods)) + len(outcome.deleted),
     }
-    status = _with_suspension(job, now, view.release) if verdict is None and not is_deleted(job) else job["status"]
+    status = _with_suspension(job, now, view.release) if verdict is None and may_scale else job["status"]
     if is_finished((yield from _count(progress, status | counts, verdict, now))):
         return Next(finished)
     waits = [wait for wait in (outcome.after_s, deadline_in_s(job, now)) if wait]
     return Next(backoff, min(waits, default=None), has_failed=bool(outcome.problem))
+
+
+def _drop_finalizers(pod: Object) -> Object:
+    return pod | {"metadata": pod["metadata"] | {"finalizers": []}}
 
 
 def _end(pods: Iterable[Object]) -> Scaling:
@@ -267,12 +293,17 @@ def _batching_s(change: Change) -> float:
     return BATCH_S
 
 
-JOB = Controller(
-    "job-controller",
-    (Watched(JOBS, _job_keys), Watched(PODS, _pod_keys)),
-    _reconcile,
-    expects=(PODS,),
-    consistent_in=(JOBS,),
-    retries=RETRIES,
-    batching_s=_batching_s,
-)
+def job_controller(pick: Pick = first, expected: Expectations = SATISFIED) -> Controller:
+    """Return the controller for all Jobs."""
+    return Controller(
+        "job-controller",
+        (Watched(JOBS, _job_keys), Watched(PODS, _pod_keys)),
+        partial(_reconcile, pick, expected),
+        expects=(PODS,),
+        consistent_in=(JOBS,),
+        retries=RETRIES,
+        batching_s=_batching_s,
+    )
+
+
+JOB = job_controller()

@@ -100,7 +100,7 @@ def verdict_of(progress: Progress, now: float) -> Verdict | None:
     job, spec = progress.job, progress.job["spec"]
     for type_ in (SUCCESS, FAILURE):
         if (given := condition(job, type_)) and given["status"] == "True":
-            return Verdict(type_, given["reason"], given["message"])
+            return Verdict(type_, given.get("reason", ""), given.get("message", ""))
     for pod in progress.pods:
         if has_failed(job, pod) and (found := consequence(job, pod)).action == "FailJob":
             return Verdict(FAILURE, "PodFailurePolicy", found.message)

@@ -38,28 +38,30 @@ BURST = 500
 FAILURE = "ReplicaFailure"
 
 
-def replica_set(bugs: Bugs, pick: Pick = first) -> Controller:
-    """Return the controller for all ReplicaSets."""
+def replica_set(bugs: Bugs, pick: Pick = first, *, is_expecting: bool = False) -> Controller:
+    """Return the controller for all ReplicaSets. While it `is_expecting` its own writes of pods, it only writes the status."""
     pod_keys = no_keys if bugs.pod_events_ignored else claimer_keys("ReplicaSet", REPLICA_SETS)
     watches = (Watched(REPLICA_SETS), Watched(PODS, pod_keys))
     return Controller(
         "replicaset-controller",
         watches,
-        partial(_reconcile, bugs, pick, REPLICA_SETS),
+        partial(_reconcile, bugs, pick, is_expecting, REPLICA_SETS),
         expects=(PODS,),
         consistent_in=(REPLICA_SETS,),
     )
 
 
-def replication_controller(bugs: Bugs) -> Controller:
+def replication_controller(bugs: Bugs, pick: Pick = first, *, is_expecting: bool = False) -> Controller:
     """Return the controller for all ReplicationControllers."""
     watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)))
     return Controller(
-        "replication-controller", watches, partial(_reconcile, bugs, first, REPLICATION_CONTROLLERS), expects=(PODS,)
+        "replication-controller", watches, partial(_reconcile, bugs, pick, is_expecting, REPLICATION_CONTROLLERS), expects=(PODS,)
     )
 
 
-def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(
+    bugs: Bugs, pick: Pick, is_expecting: bool, resource: Resource, view: View, _memory: None, key: Key, now: float
+) -> Step:
     """Create missing pods or delete surplus ones, then write the status as it was observed before that."""
     replica_set = view.get(resource, key)
     if replica_set is None:
@@ -68,7 +70,9 @@ def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: 
     pods = yield from claim(replica_set, resource, PODS, [pod for pod in found if is_active(pod)])
     own = [pod for pod in found if controller_of(pod) == replica_set["metadata"]["uid"]]
     terminating = [pod for pod in own if is_terminating(pod) and selects(replica_set, pod)]
-    problem = "" if is_deleted(replica_set) else (yield from _scale(bugs, pick, view, replica_set, pods, now))
+    problem = ""
+    if not is_expecting and not is_deleted(replica_set):
+        problem = yield from _scale(bugs, pick, view, replica_set, pods, now)
     status = _status(replica_set, pods, terminating, problem, now)
     if resource == REPLICATION_CONTROLLERS or not view.release.has(Behaviour.TERMINATING_REPLICAS):
         del status["terminatingReplicas"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
+from functools import lru_cache
 from ipaddress import ip_address
 
 from kubeproof.impl.client.controller import Change
@@ -58,9 +59,14 @@ def _facts(pod: Object) -> tuple[object, ...]:
     return metadata.get("labels"), "deletionTimestamp" in metadata, names, is_ready(pod), has_ended(pod), status.get("podIPs")
 
 
+@lru_cache(maxsize=4096)
+def _normalize(address: str) -> str:
+    return str(ip_address(address))
+
+
 def addresses(pod: Object, family: str) -> list[str]:
     """The addresses of a pod in a family: IPv4 or IPv6."""
-    found = [str(ip_address(each["ip"])) for each in pod["status"].get("podIPs") or ()]
+    found = [_normalize(each["ip"]) for each in pod["status"].get("podIPs") or ()]
     return [each for each in found if (":" in each) == (family == "IPv6")]
 
 

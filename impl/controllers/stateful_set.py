@@ -127,12 +127,25 @@ def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: No
             has_failed = True
     status = _status(situation, replaced) | {"collisionCount": collisions}
     if _is_inconsistent(stateful_set["status"], status):
-        response = yield replace(f"{STATEFUL_SETS.path(*key)}/status", stateful_set | {"status": status})
+        response = yield from _write_status(view, stateful_set, status)
         has_failed |= response.code >= 400
     used = {labels_of(pod).get(REVISION_LABEL) for pod in found}
     in_use = [each for each in history if each["metadata"]["name"] in used]
     yield from forget(history, [current, latest, *in_use], stateful_set["spec"]["revisionHistoryLimit"])
     return Next(after_s=available_in_s(found, stateful_set["spec"].get("minReadySeconds", 0), now), has_failed=has_failed)
+
+
+def _write_status(view: View, stateful_set: Object, status: Object) -> Generator[Request, Response, Response]:
+    """Write the status. After a conflict, write the same one to a newer cached version (UpdateStatefulSetStatus)."""
+    key = key_of(stateful_set)
+    while True:
+        response = yield replace(f"{STATEFUL_SETS.path(*key)}/status", stateful_set | {"status": status})
+        if response.code != 409 or not view.release.has(Behaviour.STATEFUL_SET_STATUS_RETRIED):
+            return response
+        cached = view.get(STATEFUL_SETS, key)
+        if cached is None or cached == stateful_set:
+            return response
+        stateful_set = cached
 
 
 def _find_latest(stateful_set: Object, history: list[Object], hashed: Hashed) -> Generator[Request, Response, tuple[Object, int]]:

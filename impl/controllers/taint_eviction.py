@@ -17,6 +17,7 @@ from kubeproof.impl.controllers.disruptions import end_pod
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.node_taints import taints_of
 from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.release import Behaviour
 
 MESSAGE = "The node has a taint NoExecute that the pod does not tolerate, or not for longer."
 
@@ -45,7 +46,9 @@ def _reconcile(bugs: Bugs, fixes: Fixes, view: View, due: float | None, key: Key
     """Delete a pod when its time has come. `due` stays the same until it tolerates all taints for ever, or there are none."""
     pod = view.get(PODS, key)
     node = view.get(NODES, ("", pod["spec"].get("nodeName") or "")) if pod else None
-    if pod is None or node is None or is_deleted(pod):
+    if pod is None or node is None:
+        return None
+    if is_deleted(pod) and not view.release.has(Behaviour.TERMINATING_PODS_EVICTED):
         return None
     tolerated_s = tolerance_s(pod, node)
     if tolerated_s is None:

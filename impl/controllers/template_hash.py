@@ -14,6 +14,8 @@ PRIME, OFFSET = 0x01000193, 0x811C9DC5
 
 Hashed = Callable[[Object], Object]
 """Returns what is hashed in the place of a template. The rest of a template and its hash let one guess a password in it."""
+TemplateHash = Callable[[Object, int | None], str]
+"""Stands for `template_hash`. Kubernetes hashes a Go struct, so the result changes with each field that a release adds."""
 
 
 def keep(template: Object) -> Object:

@@ -18,11 +18,15 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, NODES, PODS, REPLICA_SETS, STATEFUL_SETS
+from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.control_plane import cluster as simulated
 from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.controllers import controllers
+from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.options import no_time_zones
+from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.election import Options, Signal
 from kubeproof.impl.release import GATED_FIELDS, MIXED, RELEASED_BUGS, SUPPORTED, Behaviour, Release
 from kubeproof.impl.scheduler import Scheduler
@@ -53,7 +57,7 @@ def test_a_row_changes_what_the_reference_does(behaviour):
     run, having, lacking = EXPERIMENTS[behaviour]
     since = behaviour.value.since
     assert run(since or MIXED) == having
-    assert run(SUPPORTED[SUPPORTED.index(since) - 1] if since else SUPPORTED[-1]) == lacking
+    assert run((MIXED, *SUPPORTED)[SUPPORTED.index(since)] if since else SUPPORTED[-1]) == lacking
 
 
 # ---- by model checking
@@ -86,6 +90,45 @@ def lose_the_status_of_a_cron_job(release):
     cluster.run_for(60)
     cluster.patch(requests.CRON_JOBS, "web/status", status={"active": None, "lastScheduleTime": None})
     return len(cluster.list(requests.CRON_JOBS)[0]["status"].get("active", ()))
+
+
+def copy_view(cluster, release, *resources):
+    view = View(release)
+    for resource in resources:
+        for value in cluster.list(resource):
+            view.put(resource, key_of(value), value)
+    return view
+
+
+@experiment(Behaviour.STATEFUL_SET_STATUS_RETRIED, having=["99"], lacking=[])
+def change_a_stateful_set_during_its_sync(release):
+    cluster = Managed(release)
+    cluster.create(STATEFUL_SETS, spec=WORKLOAD | {"replicas": 0})
+    view = copy_view(cluster, release, STATEFUL_SETS, requests.CONTROLLER_REVISIONS)
+    key = Key("default", "web")
+    stale = view.get(STATEFUL_SETS, key) | {"status": {}}
+    view.put(STATEFUL_SETS, key, stale)
+    step = stateful_set(AS_RELEASED).reconcile(view, None, key, 0)
+    next(step)
+    view.put(STATEFUL_SETS, key, stale | {"metadata": stale["metadata"] | {"resourceVersion": "99"}})
+    return [json.loads(retry.body)["metadata"]["resourceVersion"] for retry in map(step.send, [Response(409, {})])]
+
+
+@experiment(Behaviour.TERMINATING_PODS_EVICTED, having=True, lacking=False)
+def taint_the_node_of_a_terminating_pod(release):
+    view = View(release)
+    key = Key("default", "web")
+    view.put(NODES, Key("", "node"), {"spec": {"taints": [{"key": "broken", "effect": "NoExecute"}]}})
+    view.put(PODS, key, {"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "spec": {"nodeName": "node"}})
+    return any(taint_eviction(AS_RELEASED).reconcile(view, None, key, 0))
+
+
+@experiment(Behaviour.ACTIVE_PODS_COUNTED_IN_BACKOFF, having=1, lacking=0)
+def fail_one_of_two_pods_of_a_job(release):
+    cluster = Managed(release)
+    cluster.create(JOBS, spec={"parallelism": 2, "template": {"spec": CONTAINERS | {"restartPolicy": "Never"}}})
+    cluster.patch(PODS, f"{cluster.list(PODS)[0]['metadata']['name']}/status", status={"phase": "Failed"})
+    return cluster.list(JOBS)[0]["status"].get("active", 0)
 
 
 @experiment(Behaviour.NODE_LEASES_CONFIRMED, having="holds", lacking="violated")
