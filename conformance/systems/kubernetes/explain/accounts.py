@@ -1,0 +1,67 @@
+"""The output of the engine: how many writes of each controller are explained, and a `Finding` for each of the others."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+
+class Status(StrEnum):
+    """What became of a write."""
+
+    EXPLAINED = "explained"
+    UNEXPLAINED = "unexplained"
+    UNDECIDED = "undecided"
+    """The recording lacks what is needed to tell."""
+    MISSING = "missing"
+    """The reference sends it, and the controller did not, although the recording went on."""
+    EXEMPT = "exempt"
+    """The reference has no such controller, or users have declared it their own."""
+
+
+class Difference(NamedTuple):
+    """A field in which a logged write differs from that of the reference. A value is None where the field is absent."""
+
+    path: tuple[str, ...]
+    logged: Any
+    reference: Any
+
+
+class Finding(NamedTuple):
+    """A write that is not explained. For a missing one, `place` is that of the change which called for it."""
+
+    status: Status
+    controller: str
+    place: int
+    time: float
+    request: str
+    """The method and the path of the logged write, or "" if it is missing."""
+    reference: str = ""
+    """The same of the nearest write of the reference, or "" if that writes nothing."""
+    differences: tuple[Difference, ...] = ()
+    """If only one side writes the object, the other has its stored values."""
+    doubt: str = ""
+    """Why this proves no violation, or "" if it does."""
+
+
+@dataclass
+class Account:
+    """The counts by controller and status, and the findings."""
+
+    counts: Counter[tuple[str, Status]] = field(default_factory=Counter)
+    findings: list[Finding] = field(default_factory=list)
+    syncs: int = 0
+    """How many syncs of the reference were run."""
+
+    def note(self, finding: Finding) -> None:
+        """Count a write that is not explained."""
+        self.counts[finding.controller, finding.status] += 1
+        self.findings.append(finding)
+
+    def add(self, other: Account) -> None:
+        """Add the account of other writes."""
+        self.counts += other.counts
+        self.findings += other.findings
+        self.syncs += other.syncs

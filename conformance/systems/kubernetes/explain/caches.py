@@ -1,0 +1,156 @@
+"""The informer caches that a controller may have had when it sent a write.
+
+A `Cache` starts with the newest versions that can have existed, and notes which of them a sync reads. search.py then takes away
+one of these at a time. A watch delivers a collection in the order of its revisions, so only the last version of each collection
+can go. Different collections lag independently.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from math import inf
+from operator import attrgetter
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import UNKNOWN, Digest, Store
+from kubeproof.conformance.systems.kubernetes.explain.versions import Version
+from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, DEFINITIONS, NODES, PODS, REPLICA_SETS, Object, Resource
+from kubeproof.impl.client.view import Index, Key, View, by_controller, by_label, by_namespace, by_owner
+from kubeproof.impl.release import Release
+
+Omission = tuple[Hashable, Version]
+"""A version that a reader has not received. The reader is the informer of a collection, or a later read of one object."""
+ESSENTIAL = (PODS, NODES, REPLICA_SETS, CONTROLLER_REVISIONS)
+"""If a controller lists these and a recording has none, the audit policy has omitted them."""
+
+
+class Cache(View):
+    """The objects as of a time between `since` and `until`. `lack` says what the recording lacks of all that was read."""
+
+    def __init__(
+        self,
+        store: Store,
+        release: Release,
+        namespace: str,
+        since: float,
+        until: float,
+        digests: Mapping[Resource, Digest],
+        rereads: Sequence[Resource] = (),
+    ) -> None:
+        super().__init__(release)
+        self.store = store
+        self.since = since
+        self.until = until
+        self.lack = ""
+        self.updated: set[tuple[Resource, Key]] = set()
+        """The objects that the logged writes replace."""
+        self._namespace = namespace
+        self._digests = digests
+        self._rereads = rereads
+        self._recent: dict[tuple[Resource, Key], list[Version]] = {}
+        self._selected: dict[Hashable, list[Key]] = {}
+        self.reset(frozenset(), [])
+
+    def reset(self, omitted: frozenset[Omission], pending: list[Call], horizon: float = inf) -> None:
+        """Prepare for another sync, which takes each logged write out of `pending` when it sends it.
+
+        The informers also lack all versions whose writes ended after `horizon`.
+        """
+        self._horizon = horizon
+        self._omitted = omitted
+        self._pending = pending
+        self.read: dict[Hashable, dict[Key, Version]] = {}
+        self.writes = 0
+        """How many writes the sync has sent."""
+
+    def note_lack(self, what: str) -> None:
+        """Record something that the sync depends on, and that the recording does not have."""
+        self.lack = self.lack or what
+
+    def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
+        if self.writes and resource in self._rereads:
+            return self.reread(resource, Key(*key))
+        return self._get_cached(resource, Key(*key))
+
+    def all(self, resource: Resource) -> list[Object]:
+        return self.select(resource, _index_all, "")
+
+    def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
+        keys = self._selected.get((resource, index, value))
+        if keys is None:
+            keys = self._selected[resource, index, value] = self.store.select_keys(resource, index, value, self.since, self.until)
+            self._check_selection(resource, index, value)
+        return [found for key in keys if (found := self._get_cached(resource, key)) and value in index(found)]
+
+    def reread(self, resource: Resource, key: Key) -> Object | None:
+        """Read an object in the middle of a sync. If the next write of it names a version, that is the one."""
+        following = next((call for call in self._pending if call.key == key and call.resource == resource), None)
+        until = max([self.until, *[call.began for call in self._pending[:1]]])
+        if following and (base := following.base):
+            for version in self.list_recent(resource, key, following.began):
+                if version.low <= base <= version.high and version.call is not following:
+                    return version.value
+        if following and following.method == "POST" and following.is_accepted and not following.subresource:
+            return None
+        return self._choose((resource, key), key, self.list_recent(resource, key, until, self._digests.get(resource)))
+
+    def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
+        """Return the versions of an object that a sync may have read, the newest first, and note what is unknown of them."""
+        store = self.store
+        recent = store.list_recent(resource, key, self.since, until, digest)
+        for version in recent:
+            if version.lack:
+                self.note_lack(f"the logs lack {version.lack} of {_describe(resource, key)}")
+        is_unmentioned = not recent and key.name and not store.list_versions(resource, key)
+        if is_unmentioned and not (store.has_any(resource) and store.has_start(key.namespace)):
+            self.note_lack(f"the logs lack {_describe(resource, key)}")
+        return recent
+
+    def list_omissions(self) -> Iterator[tuple[Omission, bool]]:
+        """Yield each version that was read and may have arrived last, and whether that is the likeliest order."""
+        for reader, versions in self.read.items():
+            recent = [version for version in versions.values() if version.ended >= self.since]
+            if recent:
+                floor = max(version.low for version in recent)
+                last = [version for version in recent if version.high >= floor]
+                likeliest = max(last, key=attrgetter("ended"))
+                yield from [((reader, version), version is likeliest) for version in last]
+
+    def _get_cached(self, resource: Resource, key: Key) -> Object | None:
+        recent = self._recent.get((resource, key))
+        if recent is None:
+            # An update repeats the whole object, so each version of that matters.
+            digest = None if (resource, key) in self.updated else self._digests.get(resource)
+            recent = self._recent[resource, key] = self.list_recent(resource, key, self.until, digest)
+        return self._choose(resource, key, recent, self._horizon)
+
+    def _choose(self, reader: Hashable, key: Key, recent: Iterable[Version], horizon: float = inf) -> Object | None:
+        for version in recent:
+            if (reader, version) not in self._omitted and version.ended <= horizon:
+                self.read.setdefault(reader, {})[key] = version
+                return version.value
+        return None
+
+    def _check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
+        """Note if an index may have more objects under a value than the recording shows."""
+        # Orphans and dependents matter when they are written, and a write of an unknown object is a lack of its own.
+        if index is by_owner or resource == DEFINITIONS or (index is by_controller and isinstance(value, tuple)):
+            return
+        store = self.store
+        namespace = self._namespace if index in (by_controller, by_label, by_namespace) else ""
+        if not store.has_start(value if index is by_controller else namespace):
+            self.note_lack(f"the logs lack the {resource.plural} from before their start")
+        elif resource in ESSENTIAL and not store.has_any(resource):
+            self.note_lack(f"the logs lack all {resource.plural}")
+        for key in store.select_keys(resource, index, (UNKNOWN, namespace), self.since, self.until):
+            if self.lack:
+                break
+            self.list_recent(resource, key, self.until)
+
+
+def _index_all(_value: Object) -> Iterable[Hashable]:
+    return ("",)
+
+
+def _describe(resource: Resource, key: Key) -> str:
+    return f"{resource.plural} {'/'.join(filter(None, key))}"

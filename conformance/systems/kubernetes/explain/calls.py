@@ -1,0 +1,86 @@
+"""The input of the engine: requests to the API server with their responses, from whichever source.
+
+The log checker makes a `Call` of each audit event. Bodies are None where the source lacks them, as at the lower levels of an
+audit policy. `Settings` says what else is known about the recording.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from kubeproof.impl.client.requests import Object, Resource
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.release import Release
+
+ALL = "all"
+"""Among the custom controllers, it stands for every one."""
+MALFORMED = (LookupError, TypeError, AttributeError, ValueError, ArithmeticError, AssertionError, RecursionError)
+"""What the reference raises on an object that no API server would have stored. Recordings may contain anything."""
+
+
+@dataclass(eq=False, slots=True)
+class Call:
+    """One request. Times are seconds since the epoch, and `place` is a number by which the caller finds it again."""
+
+    place: int
+    sender: str
+    """The name of a built-in controller or of the scheduler, as in objects/writes.py. It is empty for all other clients."""
+    method: str
+    resource: Resource
+    key: Key
+    """The name is that of the created object for a POST, and empty for a collection or if it is unknown."""
+    subresource: str
+    body: Any
+    code: int
+    response: Object | None
+    began: float
+    ended: float
+    release: Release | None = None
+    """The release of the sender, or None if the reference does not model it."""
+    process: str = ""
+    """Tells apart the instances of a component, each of which has its own cache."""
+
+    @property
+    def path(self) -> str:
+        """The path of the request, without its query."""
+        if self.subresource:
+            return f"{self.resource.path(*self.key)}/{self.subresource}"
+        return self.resource.path(self.key.namespace, "" if self.method == "POST" else self.key.name)
+
+    @property
+    def is_accepted(self) -> bool:
+        return 200 <= self.code < 300
+
+    @property
+    def base(self) -> int:
+        """The resourceVersion that the request requires of its object, or 0."""
+        return read_revision(self.body, "preconditions" if self.method == "DELETE" else "metadata")
+
+
+class Settings(NamedTuple):
+    """What the caller knows or assumes about a recording."""
+
+    lag_s: float = 10
+    """How far a cache may usually lag."""
+    longest_lag_s: float = 60
+    """How far it may lag after a disturbance."""
+    disturbances: Sequence[float] = ()
+    """The times at which a server or a leader was restarted, paused or cut off."""
+    skew_s: float = 0
+    """How much the clocks of the calls may differ."""
+    is_complete: bool = False
+    """Whether the calls have every object and every write. Otherwise that is inferred for each object."""
+    lack: str = ""
+    """Why the recording as a whole cannot show that a write is wrong."""
+    custom: Collection[str] = ()
+    """The controllers that users have replaced with their own. Their writes are not compared with the reference."""
+
+
+def read_revision(value: Any, part: str = "metadata") -> int:
+    """Return the resourceVersion in a part of a body, or 0 if it has none."""
+    try:
+        return int(value[part]["resourceVersion"][:19])
+    except (LookupError, TypeError, ValueError):
+        return 0

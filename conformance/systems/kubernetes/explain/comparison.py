@@ -1,0 +1,136 @@
+"""Compares a logged write with a write of the reference, field by field, for syncs.py.
+
+Two writes are equal if they have the same effect. So this ignores what an API server ignores, such as the spec in a write of the
+status, and applies patches and defaults first. It also ignores what no two runs share: times, messages, and the order of sets.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
+from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.effects import apply_patch
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.client.requests import DEPLOYMENTS, Object
+
+IGNORED = frozenset({"managedFields", "message", "endpoints.kubernetes.io/last-change-trigger-time"})
+SET_BY_SERVERS = ("namespace", "generation", "creationTimestamp")
+SETS = frozenset(
+    {"conditions", "endpoints", "subsets", "addresses", "notReadyAddresses", "ports", "succeeded", "failed", "volumes"}
+)
+"""The lists that controllers fill in the order of a map or of their cache."""
+POINTERS = frozenset({"gracePeriodSeconds", "terminationGracePeriodSeconds", "runAsUser", "automountServiceAccountToken"})
+"""Fields whose zero value differs from their absence. Encoders may omit that of any other."""
+MINOR = frozenset({"annotations", "reason", "hints", "preconditions", "propagationPolicy", "terminatingReplicas", "startTime"})
+"""A difference only in these proves no violation: they describe, or depend on feature gates or on objects that logs omit."""
+_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
+_POD = next(kind for kind in KINDS if kind.name == "Pod")
+
+
+def decode_body(request: Request) -> Any:
+    """Return the body of a request of the reference as an audit log would have it: a new pod has its defaults."""
+    body = msgspec.json.decode(request.body or b"{}")
+    if request.method == "POST" and request.path.endswith("/pods"):
+        _POD.strategy.default(body)
+    return body
+
+
+def compare_write(call: Call, wanted: Any, store: Store, ignored: frozenset[str]) -> Iterator[Difference]:
+    """Yield the fields in which a call differs from the body that the reference sends to the same path."""
+    logged = call.body
+    if logged == wanted or (logged is None and call.method == "DELETE"):
+        return
+    if call.method != "PATCH":
+        logged = _select_effective(call, logged)
+        wanted = _select_effective(call, wanted)
+    elif old := store.find_value(call.resource, call.key, call.began):
+        with suppress(*MALFORMED):
+            logged, wanted = apply_patch(old, logged), apply_patch(old, wanted)
+    yield from _compare((), logged, wanted, IGNORED | ignored)
+
+
+def compare_stored(call: Call, store: Store) -> tuple[Difference, ...] | None:
+    """Return the fields that an update changes in its object, or None if that is unknown."""
+    with suppress(*MALFORMED):
+        for version in store.list_recent(call.resource, call.key, call.began - store.settings.lag_s, call.began):
+            if version.low <= call.base <= version.high and not version.lack:
+                return (*compare_write(call, version.value, store, frozenset()),)
+    return None
+
+
+def changes_nothing(call: Call, store: Store) -> bool:
+    """Whether an update has sent what it had read, and has made no new version."""
+    is_idle = not call.is_accepted or call.base == read_revision(call.response)
+    return call.method == "PUT" and is_idle and compare_stored(call, store) == ()
+
+
+def matters(difference: Difference) -> bool:
+    """Whether a difference is in something that has consequences, such as a spec, an endpoint, a count or a condition."""
+    return MINOR.isdisjoint(difference.path)
+
+
+def _select_effective(call: Call, body: Object) -> Object:
+    metadata = body.get("metadata") or {}
+    if call.subresource == "status":
+        names = ("resourceVersion", "annotations") if call.resource == DEPLOYMENTS else ("resourceVersion",)
+        return {"metadata": {name: metadata.get(name) for name in names}, "status": body.get("status")}
+    return body | {"kind": None, "apiVersion": None, "status": None, "metadata": metadata | dict.fromkeys(SET_BY_SERVERS)}
+
+
+def _compare(path: tuple[str, ...], logged: Any, wanted: Any, ignored: frozenset[str]) -> Iterator[Difference]:
+    field = path[-1] if path else ""
+    if isinstance(logged, dict | None) and isinstance(wanted, dict | None):
+        logged = logged or {}
+        wanted = wanted or {}
+        for name in logged | wanted:
+            if logged.get(name) != wanted.get(name) and name not in ignored:
+                yield from _compare((*path, name), logged.get(name), wanted.get(name), ignored)
+    elif isinstance(logged, list | None) and isinstance(wanted, list | None):
+        logged = _name_items(field, logged or [])
+        wanted = _name_items(field, wanted or [])
+        for name in logged | wanted:
+            if name not in logged or name not in wanted:
+                yield Difference((*path, name), logged.get(name), wanted.get(name))
+            elif logged[name] != wanted[name]:
+                yield from _compare((*path, name), logged[name], wanted[name], ignored)
+    elif not _is_equivalent(field, logged, wanted):
+        yield Difference(path, logged, wanted)
+
+
+def _is_equivalent(field: str, logged: Any, wanted: Any) -> bool:
+    if field == "resourceVersion" and wanted == ANY_REVISION:
+        return True
+    if isinstance(logged, str) and isinstance(wanted, str):
+        return bool(_TIME.match(logged) and _TIME.match(wanted))
+    return not logged and not wanted and field not in POINTERS
+
+
+def _name_items(field: str, items: list[Any]) -> dict[str, Any]:
+    """Return the items of a list by their part of a path: `[0]`, or in a set something like `[Ready]`."""
+    named = {}
+    for index, item in enumerate(items):
+        name = f"[{_identify(item) if field in SETS else index}]"
+        while name in named:
+            name += "'"
+        named[name] = item
+    return named
+
+
+def _identify(item: Any) -> str:
+    if not isinstance(item, dict):
+        return str(item)
+    if "targetRef" in item:
+        return _identify(item["targetRef"])
+    for name in ("type", "ip", "name"):
+        if item.get(name):
+            return f"{item[name]}:{item['port']}" if "port" in item else str(item[name])
+    return ",".join(sorted(map(_identify, item.get("ports") or item.get("addresses") or ()))) or str(item.get("port", ""))

@@ -1,0 +1,118 @@
+"""Computes what a write has made of an object, where the recording lacks the resulting object.
+
+The responses to bindings and evictions never have it, that of `scale` has a part, and the audit level `Request` has none.
+versions.py uses this to continue the history of such an object, and comparison.py to compare patches by their effect.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.patches.json_patch import json_patched
+from kubeproof.impl.apiserver.patches.merge import merge_patched
+from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
+from kubeproof.impl.apiserver.schema import type_of
+from kubeproof.impl.client.requests import JOBS, PODS, REPLICATION_CONTROLLERS, Object
+from kubeproof.impl.client.times import timestamp
+
+PARTS = ("Scale", "PartialObjectMetadata")
+"""The kinds of the responses that have a part of their object."""
+FINALIZERS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
+
+
+def apply_call(old: Object, call: Call) -> Object:
+    """Return an object after an accepted write. A deletion only marks it. Raises one of MALFORMED if the call does not tell."""
+    response = call.response or {}
+    if response.get("kind") == "PartialObjectMetadata":
+        return old | {"metadata": response["metadata"]}
+    if response.get("kind") == "Scale":
+        return _count_generation(old, old | {"spec": old["spec"] | {"replicas": response["spec"].get("replicas", 0)}})
+    if call.subresource == "binding":
+        return _bind(old, call)
+    if is_deletion(call):
+        return _mark_deleted(old, call)
+    new = apply_patch(old, call.body) if call.method == "PATCH" else call.body
+    if call.subresource == "status":
+        return old | {"status": new["status"]}
+    if call.subresource or new.get("spec") != old.get("spec"):
+        raise ValueError("defaults and admission may have changed the spec")
+    return new | {name: old[name] for name in ("status",) if name in old}
+
+
+def apply_patch(old: Object, patch: Any) -> Object:
+    """Return a patched object. Audit events do not name the type of a patch, so it is inferred. Raises one of MALFORMED."""
+    new: Object
+    type_ = type_of(old.get("apiVersion", ""), old.get("kind", ""))
+    try:
+        if isinstance(patch, list):
+            new = json_patched(old, json.dumps(patch))
+        elif type_ is None or _replaces_finalizers(patch):
+            new = merge_patched(old, patch)
+        else:
+            new = strategic_merge_patched(old, patch, type_)
+    except ApiError as error:
+        raise ValueError("the patch does not apply") from error
+    return new
+
+
+def is_deletion(call: Call) -> bool:
+    """Whether a call deletes or evicts."""
+    return call.method == "DELETE" or call.subresource == "eviction"
+
+
+def is_final(value: Object) -> bool:
+    """Whether an object is being deleted, and neither a finalizer nor a grace period keeps it."""
+    metadata = value["metadata"]
+    if "deletionTimestamp" not in metadata or metadata.get("deletionGracePeriodSeconds") or metadata.get("finalizers"):
+        return False
+    return value.get("kind") != "Namespace" or not value["spec"].get("finalizers")
+
+
+def _replaces_finalizers(patch: Object) -> bool:
+    metadata = patch.get("metadata") or {}
+    return "finalizers" in metadata and "resourceVersion" in metadata and "$setElementOrder/finalizers" not in metadata
+
+
+def _count_generation(old: Object, new: Object) -> Object:
+    if new["spec"] == old["spec"]:
+        return new
+    return new | {"metadata": new["metadata"] | {"generation": old["metadata"]["generation"] + 1}}
+
+
+def _bind(pod: Object, call: Call) -> Object:
+    if pod["spec"].get("nodeName"):
+        return pod
+    others = [condition for condition in pod["status"].get("conditions") or () if condition["type"] != "PodScheduled"]
+    scheduled = {"type": "PodScheduled", "status": "True", "lastTransitionTime": timestamp(call.began)}
+    spec = pod["spec"] | {"nodeName": call.body["target"]["name"]}
+    return pod | {"spec": spec, "status": pod["status"] | {"conditions": [*others, scheduled]}}
+
+
+def _mark_deleted(old: Object, call: Call) -> Object:
+    options = call.body or {}
+    options = options.get("deleteOptions") or options
+    grace_s = 0
+    if call.resource == PODS and old["spec"].get("nodeName") and old["status"].get("phase") not in ("Succeeded", "Failed"):
+        grace_s = options.get("gracePeriodSeconds", old["spec"].get("terminationGracePeriodSeconds", 30))
+    metadata = dict(old["metadata"])
+    if "deletionTimestamp" not in metadata:
+        metadata["deletionTimestamp"] = timestamp(call.began + grace_s)
+        if "generation" in metadata:
+            metadata["generation"] += 1
+    metadata["deletionGracePeriodSeconds"] = min(grace_s, metadata.get("deletionGracePeriodSeconds", grace_s))
+    default_policy = "Orphan" if call.resource in (JOBS, REPLICATION_CONTROLLERS) else ""
+    finalizer = FINALIZERS.get(options.get("propagationPolicy", default_policy))
+    if finalizer and finalizer not in metadata.get("finalizers", ()):
+        metadata["finalizers"] = [*metadata.get("finalizers", ()), finalizer]
+    return old | {"metadata": metadata}
+
+
+def mark_evicted(pod: Object, call: Call) -> Object:
+    """Return a pod with the condition that an eviction writes before it deletes. Failure policies of Jobs read it."""
+    others = [condition for condition in pod["status"].get("conditions") or () if condition["type"] != "DisruptionTarget"]
+    target = {"type": "DisruptionTarget", "status": "True", "reason": "EvictionByEvictionAPI"}
+    target["lastTransitionTime"] = timestamp(call.began)
+    return pod | {"status": pod["status"] | {"conditions": [*others, target]}}

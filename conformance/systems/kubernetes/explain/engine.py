@@ -1,0 +1,149 @@
+"""The entry point: accounts for each write of a built-in controller among some calls.
+
+The writes of different controllers and namespaces are independent, so they are packed into tasks for workers. The hard writes of
+a task share a budget that grows with its size. Neither depends on the number of workers, and so no result does. A long recording
+is taken in overlapping segments, so that memory grows with the cluster and not with the time.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import closing, suppress
+from functools import partial
+from math import inf
+from operator import attrgetter
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Status
+from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
+from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, MALFORMED, Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
+from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
+from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.workers.processes import map_in_order
+
+TASK_WRITES = 1000
+"""A task has at least so many writes, except for the last."""
+SEGMENT_CALLS = 20_000
+"""A segment has at least so many calls, and lasts for several margins."""
+MARGIN_S = 70
+"""A segment also has the calls of this time after its end, and of twice this time before its start."""
+
+Task = list[tuple[Subject, list[Call]]]
+
+
+class _Segment(NamedTuple):
+    """A store, of which the writes count that ended after `since`, up to `until`."""
+
+    store: Store
+    since: float
+    until: float
+
+
+def explain_writes(
+    calls: Iterable[Call],
+    settings: Settings,
+    subjects: Sequence[Subject] = SUBJECTS,
+    jobs: int = 1,
+    check: Callable[[], None] = lambda: None,
+) -> Account:
+    """Account for the writes among the calls of all clients, which are in the order of their ends. `check` may raise to stop."""
+    account = Account()
+    missing = {}
+    for segment in _split(calls, settings):
+        store = segment.store
+        writes = _assign(segment, subjects, account)
+        tasks = [*_pack(writes)]
+        work = partial(_explain_task, segment, tasks, check)
+        with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
+            for _, part in results:
+                account.add(part)
+        for subject, own in writes:
+            check()
+            for finding in find_omissions(subject, store, own, segment.since, min(segment.until, store.calls[-1].ended)):
+                missing[finding.place, finding.reference] = finding
+    for finding in missing.values():
+        account.note(finding)
+    account.findings.sort(key=attrgetter("place"))
+    return account
+
+
+def _split(calls: Iterable[Call], settings: Settings) -> Iterator[_Segment]:
+    margin_s = max(MARGIN_S, settings.longest_lag_s)
+    taken: list[Call] = []
+    since = -inf
+    summary = None
+    for call in calls:
+        if len(taken) >= SEGMENT_CALLS and taken[-1].ended - taken[0].ended > 8 * margin_s:
+            until = call.ended - margin_s
+            store = Store(taken, settings, summary)
+            yield _Segment(store, since, until)
+            since = until
+            summary = store.summarize(since - 2 * margin_s)
+            taken = [kept for kept in taken if kept.ended >= since - 2 * margin_s]
+        taken.append(call)
+    if taken:
+        yield _Segment(Store(taken, settings, summary), since, inf)
+
+
+def _assign(segment: _Segment, subjects: Sequence[Subject], account: Account) -> Task:
+    """Return each controller with its writes, and count the writes that are exempt."""
+    custom = segment.store.settings.custom
+    by_sender = defaultdict(list)
+    for subject in subjects:
+        by_sender[subject.sender or subject.name].append(subject)
+    writes: dict[int, tuple[Subject, list[Call]]] = {}
+    for call in sorted(segment.store.calls, key=attrgetter("began")):
+        if not call.sender or call.method == "GET" or call.ended < segment.since - MARGIN_S:
+            continue
+        owner = _find_subject(by_sender[call.sender], call)
+        if owner and {ALL, owner.name, call.sender}.isdisjoint(custom):
+            writes.setdefault(id(owner), (owner, []))[1].append(call)
+        elif segment.since < call.ended <= segment.until:
+            account.counts[owner.name if owner else call.sender, Status.EXEMPT] += 1
+    return [*writes.values()]
+
+
+def _find_subject(subjects: Iterable[Subject], call: Call) -> Subject | None:
+    for subject in subjects:
+        with suppress(*MALFORMED):
+            if not subject.claims(call):
+                continue
+        return subject
+    return None
+
+
+def _pack(writes: Task) -> Iterator[Task]:
+    task: Task = []
+    size = 0
+    for subject, calls in writes:
+        groups = defaultdict(list)
+        for call in calls:
+            groups[call.process, call.key.namespace if subject.is_namespaced else ""].append(call)
+        for group in groups.values():
+            task.append((subject, group))
+            size += len(group)
+            if size >= TASK_WRITES:
+                yield task
+                task = []
+                size = 0
+    if task:
+        yield task
+
+
+def _explain_task(segment: _Segment, tasks: Sequence[Task], check: Callable[[], None], number: int) -> Account:
+    account = Account()
+    budget = Budget(max(TASK_WRITES, sum(len(calls) for _, calls in tasks[number])))
+    for subject, calls in tasks[number]:
+        for call, finding in Explainer(subject, segment.store, calls, budget).explain_all(check):
+            if not segment.since < call.ended <= segment.until:
+                continue
+            if finding:
+                account.note(finding)
+            else:
+                account.counts[subject.name, Status.EXPLAINED] += 1
+    account.syncs = budget.spent
+    return account

@@ -1,0 +1,207 @@
+"""Divides the writes of one controller into syncs of the reference, and decides about those that fit into none.
+
+Logs do not say where a sync ends. So a write either starts a new sync, or continues one of the last few, which is then searched
+again. Each write is used once. engine.py makes an `Explainer` for each controller, process and namespace.
+
+An unexplained write proves a violation only if the recording has all that the syncs read, the search has ended, the release is
+modelled, and the difference matters. Otherwise its finding says which of these fails.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, Budget
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
+from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call
+from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, matters
+from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
+from kubeproof.impl.release import SUPPORTED
+
+REOPENED = 3
+"""A write may continue one of so many syncs before it."""
+REMEMBERED = 20
+"""The expectations of so many syncs are kept."""
+MOST_WRITES = 1100
+"""A sync of a Job patches and deletes up to 500 pods."""
+MOST_UPDATES = 4
+"""No sync replaces one object more often."""
+
+
+class _Option(NamedTuple):
+    """A search for a sync that follows the first `kept` syncs of a key, and replaces the others."""
+
+    key: Hashable
+    kept: int
+    search: Search
+
+
+class Explainer:
+    """Explains writes that are given in the order of their starts."""
+
+    def __init__(self, subject: Subject, store: Store, calls: Sequence[Call], budget: Budget) -> None:
+        self._subject = subject
+        self._store = store
+        self._budget = budget
+        self._queues: dict[Hashable, list[Call]] = defaultdict(list)
+        self._positions: dict[Call, dict[Hashable, int]] = {call: {} for call in calls}
+        self._syncs: dict[Hashable, list[list[Call]]] = defaultdict(list)
+        self._explained: set[Call] = set()
+        for call in calls:
+            for key in self._find_keys(call):
+                self._positions[call][key] = len(self._queues[key])
+                self._queues[key].append(call)
+
+    def explain_all(self, check: Callable[[], None]) -> Iterator[tuple[Call, Finding | None]]:
+        """Yield each write with its finding, or with None if it is explained."""
+        findings = {}
+        for call in self._positions:
+            if call not in self._explained:
+                check()
+                findings[call] = self._explain(call)
+        for call in self._positions:
+            yield call, None if call in self._explained else findings[call]
+
+    def _find_keys(self, call: Call) -> list[Hashable]:
+        try:
+            return [] if _lacks_body(call) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
+        except MALFORMED:
+            return []
+
+    def _explain(self, call: Call) -> Finding | None:
+        settings = self._store.settings
+        if _lacks_body(call):
+            return self._report(Status.UNDECIDED, call, Miss(), f"the logs lack the bodies of writes of {call.resource.plural}")
+        lack = self._find_lack(call)
+        is_idle = changes_nothing(call, self._store)
+        windows = [(settings.lag_s, 0.0)]
+        if settings.skew_s:
+            windows.append((settings.lag_s, settings.skew_s))
+        if self._store.is_disturbed(call.began):
+            windows.append((settings.longest_lag_s, 0))
+        searches: list[Search] = []
+        for lag_s, skew_s in windows:
+            options = self._list_options(call, lag_s, skew_s)
+            searches += self._search(options, 0 if searches else FREE_SYNCS, is_decisive=not lack and not is_idle)
+            if call in self._explained or is_idle:
+                return None
+            lack = next((search.cache.lack for search in searches if search.cache.lack), lack)
+        nearest = min((search.nearest for search in searches if search.nearest), key=lambda miss: miss.distance, default=Miss())
+        if lack:
+            return self._report(Status.UNDECIDED, call, nearest, lack)
+        return self._report(Status.UNEXPLAINED, call, nearest, self._find_doubt(call, nearest, searches))
+
+    def _search(self, options: Iterator[_Option], free: int, *, is_decisive: bool) -> list[Search]:
+        """Advance the searches for a write in turns, until one succeeds. Return those that were started."""
+        started = []
+        for count, (key, kept, search) in enumerate(_take_turns(options)):
+            if search not in started:
+                started.append(search)
+            is_decisive = is_decisive and not search.cache.lack
+            if count >= free and not self._budget.pay(count, is_decisive=is_decisive):
+                break
+            self._budget.spent += 1
+            if sync := search.advance():
+                self._syncs[key][kept:] = [sync.calls]
+                self._explained.update(sync.calls)
+                break
+        return started
+
+    def _list_options(self, call: Call, lag_s: float, skew_s: float) -> Iterator[_Option]:
+        subject = self._subject
+        for reopened in range(REOPENED + 1):
+            for key in self._positions[call]:
+                syncs = self._syncs[key]
+                kept = len(syncs) - reopened
+                if kept < 0:
+                    continue
+                redone = sorted((old for sync in syncs[kept:] for old in sync), key=lambda old: old.began)
+                calls = _cut_sync([*redone, *self._list_following(call, key)], lag_s)
+                if call not in calls:
+                    continue
+                earlier = [old for sync in syncs[max(0, kept - REMEMBERED) : kept] for old in sync]
+                began = calls[0].began
+                release = call.release or SUPPORTED[0]
+                since = _find_start(earlier, began) - lag_s if subject.has_stages else began - lag_s
+                cache = Cache(self._store, release, call.key.namespace, since, began + skew_s, subject.digests, subject.rereads)
+                yield _Option(key, kept, Search(subject, cache, key, calls, earlier, [*redone, call]))
+
+    def _list_following(self, call: Call, key: Hashable) -> list[Call]:
+        position = self._positions[call][key]
+        return [later for later in self._queues[key][position : position + MOST_WRITES] if later not in self._explained]
+
+    def _find_lack(self, call: Call) -> str:
+        """Return what the recording lacks about a write, whatever its sync has read."""
+        store = self._store
+        if call.release is None:
+            return "the reference does not model the release of the sender"
+        cache = Cache(store, call.release, call.key.namespace, call.began - store.settings.lag_s, call.began, {})
+        if call.method != "POST" or call.subresource:
+            cache.list_recent(call.resource, call.key, call.began)
+        if not self._positions[call] and not store.has_start(call.key.namespace):
+            cache.note_lack("the logs lack the objects from before their start")
+        return store.find_lack(call.began) or cache.lack
+
+    def _find_doubt(self, call: Call, nearest: Miss, searches: Sequence[Search]) -> str:
+        """Return why an unexplained write in a complete recording proves no violation, or ""."""
+        if not all(search.has_ended for search in searches):
+            return "the search for a cache was cut off"
+        if not call.is_accepted:
+            return f"the write was rejected with status {call.code}"
+        if nearest.differences and not any(map(matters, nearest.differences)):
+            return "the difference may have no consequences"
+        if self._store.is_disturbed(call.began):
+            return "the control plane was disturbed, so the cache may have been older"
+        return self._subject.doubt(call)
+
+    def _report(self, status: Status, call: Call, nearest: Miss, doubt: str) -> Finding:
+        reference = f"{nearest.request.method} {nearest.request.path}" if nearest.request else ""
+        differences = nearest.differences
+        if not differences and call.method == "PUT":
+            differences = compare_stored(call, self._store) or ()
+        return Finding(
+            status, self._subject.name, call.place, call.began, f"{call.method} {call.path}", reference, differences, doubt
+        )
+
+
+def _lacks_body(call: Call) -> bool:
+    return call.body is None and call.method != "DELETE"
+
+
+def _take_turns(options: Iterator[_Option]) -> Iterator[_Option]:
+    """Yield options in turns until their searches have ended. Each round admits one more, and favors the first."""
+    active: list[_Option] = []
+    while (admitted := next(options, None)) or active:
+        if admitted:
+            active.append(admitted)
+        for option in (active[0], active[0], *active):
+            if not option.search.has_ended:
+                yield option
+        active = [option for option in active if not option.search.has_ended]
+
+
+def _cut_sync(calls: list[Call], pause_s: float) -> list[Call]:
+    """Return as many of the first calls as one sync can have sent."""
+    updates: Counter[Hashable] = Counter()
+    ended = calls[0].ended
+    for count, call in enumerate(calls):
+        if call.method == "PUT" and call.is_accepted:
+            updates[call.key] += 1
+        if call.began > ended + pause_s or updates[call.key] > MOST_UPDATES:
+            return calls[:count]
+        ended = max(ended, call.ended)
+    return calls
+
+
+def _find_start(earlier: Sequence[Call], began: float) -> float:
+    """Return when the first stage of a sync may have begun: with the first write since the last one of the status."""
+    for call in reversed(earlier):
+        if call.subresource == "status":
+            break
+        began = min(began, call.began)
+    return began

@@ -1,0 +1,99 @@
+"""Finds the writes that never came: the reference acts on an object, and the controller stays silent although the log goes on.
+
+An object is examined whenever its controller has written nothing for it for PATIENCE_S. The reference must then send the same
+write at both ends of that time, from objects that have not changed, and the last change must be one that wakes the controller.
+A finding is never a violation, since a recording cannot show that the write would not have come later.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from contextlib import suppress
+from itertools import pairwise
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference, Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
+from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call
+from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body, matters
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
+from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path, run_sync
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.controller import Change, Controller
+from kubeproof.impl.client.requests import NAMESPACES
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.release import Release
+
+PATIENCE_S = 60
+
+
+def find_omissions(subject: Subject, store: Store, calls: Sequence[Call], since: float, until: float) -> Iterator[Finding]:
+    """Yield the first missing write of each object that was overdue between two times. `calls` are the controller's writes."""
+    release = calls[-1].release
+    if subject.watcher is None or release is None:
+        return
+    writes: dict[Hashable, list[Call]] = defaultdict(list)
+    for call in calls:
+        with suppress(*MALFORMED):
+            for key in subject.find_keys(call, store):
+                writes[key].append(call)
+    resource = subject.watcher.watches[0].resource
+    for key in store.list_keys(resource):
+        own = writes[key]
+        times = {*[call.began for call in own], *[version.began for version in store.list_versions(resource, key)], until}
+        for start, end in pairwise(sorted(times)):
+            if end - start <= PATIENCE_S or not since < end <= until or _is_backing_off(own, end):
+                continue
+            with suppress(*MALFORMED):
+                if finding := _examine(subject, subject.watcher, store, release, key, end):
+                    yield finding
+                    break
+
+
+def _is_backing_off(calls: Sequence[Call], time: float) -> bool:
+    """Whether one of the last writes has failed. The next attempt may then take many minutes."""
+    count = bisect_left(calls, time, key=lambda call: call.began)
+    return any(call.code >= 400 and call.code != 409 for call in calls[max(0, count - 5) : count])
+
+
+def _examine(subject: Subject, watcher: Controller, store: Store, release: Release, key: Key, end: float) -> Finding | None:
+    start = end - PATIENCE_S
+    cache = Cache(store, release, key.namespace, start, end, subject.digests)
+    request = run_sync(subject, Attempt(cache, key, end, subject.variants[0], (), ()), frozenset()).extra
+    if request is None or cache.lack or store.find_lack(end) or store.is_disturbed(end) or any(cache.list_omissions()):
+        return None
+    earlier = run_sync(subject, Attempt(cache, key, start, subject.variants[0], (), ()), frozenset()).extra
+    if earlier is None or earlier.path != request.path:
+        return None
+    read = [(version, name) for versions in cache.read.values() for name, version in versions.items()]
+    last, name = max(read, key=lambda pair: pair[0].ended)
+    change = Change(last.call.resource, store.find_value(last.call.resource, name, last.began), last.value)
+    if not any(key in watched.keys(cache, change) for watched in watcher.watches if watched.resource == change.resource):
+        return None
+    differences = _predict_changes(subject, store, earlier, end)
+    if differences is None:
+        return None
+    doubt = f"it did not come within {end - last.ended:,.0f} s, but may have come later"
+    return Finding(
+        Status.MISSING, subject.name, last.call.place, last.ended, "", f"{request.method} {request.path}", differences, doubt
+    )
+
+
+def _predict_changes(subject: Subject, store: Store, request: Request, time: float) -> tuple[Difference, ...] | None:
+    """Return the fields that a write would change, if it is an update. Return None if it would have no effect that matters."""
+    resource, key = parse_path(request.path)
+    if request.method == "POST":
+        recent = store.list_recent(NAMESPACES, Key("", key.namespace), time, time)
+        is_closed = any(not version.value or "deletionTimestamp" in version.value["metadata"] for version in recent)
+        return None if is_closed or not store.has_any(resource) else ()
+    stored = store.find_value(resource, key, time)
+    if stored is None:
+        return None
+    if request.method != "PUT":
+        return ()
+    subresource = "status" if request.path.endswith("/status") else ""
+    unchanged = Call(0, "", "PUT", resource, key, subresource, stored, 200, None, time, time)
+    differences = (*compare_write(unchanged, decode_body(request), store, subject.ignored),)
+    return differences if any(map(matters, differences)) else None

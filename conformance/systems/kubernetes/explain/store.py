@@ -1,0 +1,240 @@
+"""All versions of all objects in a recording, with indexes, and with what is known about their completeness.
+
+Caches (caches.py) are cut from it. Completeness is decided for each object and each query: a recording that starts late still has
+all pods of an owner or a namespace whose creation it shows.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from math import inf
+from operator import attrgetter
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.versions import (
+    ANY_REVISION,
+    NO_START,
+    NO_WRITE,
+    Timeline,
+    Version,
+    derive_versions,
+)
+from kubeproof.impl.client.requests import NAMESPACES, POD_DISRUPTION_BUDGETS, RESOURCE_QUOTAS, Object, Resource
+from kubeproof.impl.client.times import seconds
+from kubeproof.impl.client.view import Index, Key, key_of
+
+Digest = Callable[[Object], object]
+"""Returns the part of an object that a controller reads."""
+PERIOD_S = 60
+"""Indexes are narrowed to the objects of such a period, so that a query does not pay for those of other times."""
+SUSPICION_S = 300
+"""For so long around a write that is missing, others may be missing without a trace."""
+UNKNOWN = object()
+"""With a namespace, the value under which every index has the objects whose content is not recorded."""
+SELF_WRITTEN = (POD_DISRUPTION_BUDGETS, RESOURCE_QUOTAS)
+"""The API server writes these while it handles requests for other objects."""
+
+
+class Summary(NamedTuple):
+    """What a later segment of a recording needs of the earlier ones."""
+
+    versions: dict[tuple[Resource, Key], Version]
+    created: set[str]
+    resources: list[Resource]
+
+
+class Store:
+    """The history that some calls show. They must be in the order of their ends."""
+
+    def __init__(self, calls: Sequence[Call], settings: Settings, before: Summary | None = None) -> None:
+        before = before or Summary({}, set(), [])
+        self.calls = calls
+        self.settings = settings
+        self.created = before.created
+        """The uids of the objects whose creation is recorded, and the names of such namespaces."""
+        self.kinds: dict[tuple[str, str], tuple[Resource, bool]] = {}
+        """By apiVersion and kind, the collection and whether it has namespaces."""
+        self.has_conflicts = any(call.code == 409 for call in calls)
+        self._unlogged: list[float] = []
+        """The times of the versions that prove that requests are missing, such as those to another API server."""
+        self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if call.code in (503, 504)]])
+        self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {resource: {} for resource in before.resources}
+        self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
+        self._periods: dict[Hashable, list[Key]] = {}
+        self._distinct: dict[Hashable, list[Version]] = {}
+        timeline = Timeline(calls)
+        for (resource, key), own in _group_by_object(calls, before.versions).items():
+            if versions := derive_versions(own, timeline, before.versions.get((resource, key))):
+                self._add(resource, key, versions)
+        self._unlogged.sort()
+
+    def _add(self, resource: Resource, key: Key, versions: list[Version]) -> None:
+        first = versions[0]
+        if first.began > -inf and not _is_creation(first.call) and not self.settings.is_complete:
+            _guess_start(versions)
+        self._objects.setdefault(resource, {}).setdefault(key.namespace, {})[key] = versions
+        began = -inf
+        for version in versions:
+            began = version.began = max(began, version.began)
+            if version.lack == NO_WRITE and resource not in SELF_WRITTEN:
+                self._unlogged.append(version.ended)
+            if version.value and not version.lack and _is_creation(version.call):
+                self.created.add(key.name if resource == NAMESPACES else str(version.value["metadata"].get("uid")))
+        if isinstance(value := first.value, dict):
+            self.kinds[str(value.get("apiVersion")), str(value.get("kind"))] = resource, bool(key.namespace)
+
+    def summarize(self, time: float) -> Summary:
+        """Return the state that the calls before a time have left."""
+        latest = {}
+        for resource in self._objects:
+            for key in self.list_keys(resource):
+                past = [version for version in self.list_versions(resource, key) if version.call.ended < time]
+                if past and (past[-1].value or past[-1].lack):
+                    latest[resource, key] = replace(past[-1], began=-inf)
+        return Summary(latest, self.created, [*self._objects])
+
+    def find_lack(self, time: float) -> str:
+        """Return why any object may have had versions around a time that the recording lacks, or ""."""
+        if _has_between(self._unlogged, time - SUSPICION_S, time + SUSPICION_S):
+            return "objects change without a logged request: add the audit logs of all API servers"
+        return self.settings.lack
+
+    def is_disturbed(self, time: float) -> bool:
+        """Whether caches may have lagged more than usual at a time."""
+        return _has_between(self._disturbances, time - self.settings.longest_lag_s, time + self.settings.lag_s)
+
+    def has_any(self, resource: Resource) -> bool:
+        """Whether the recording mentions a collection. An audit policy may omit it altogether."""
+        return resource in self._objects or self.settings.is_complete
+
+    def has_start(self, scope: Hashable) -> bool:
+        """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""
+        return scope in self.created or "kube-system" in self.created or self.settings.is_complete
+
+    def list_keys(self, resource: Resource, namespace: str | None = None) -> Iterable[Key]:
+        """Return the keys of the objects that a collection has ever had, in one namespace or in all."""
+        spaces = self._objects.get(resource, {})
+        return [key for keys in spaces.values() for key in keys] if namespace is None else spaces.get(namespace, ())
+
+    def list_versions(self, resource: Resource, key: Key, digest: Digest | None = None) -> Sequence[Version]:
+        """Return the versions of an object, the oldest first. Of a run of versions with one digest, the first stands for all."""
+        try:
+            versions = self._objects[resource][key[0]][key]
+        except KeyError:
+            return ()
+        if digest is None:
+            return versions
+        if (resource, key, digest) not in self._distinct:
+            digests = [None, *[(version.lack, version.value and digest(version.value)) for version in versions]]
+            distinct = [version for index, version in enumerate(versions) if digests[index + 1] != digests[index]]
+            self._distinct[resource, key, digest] = distinct
+        return self._distinct[resource, key, digest]
+
+    def list_recent(
+        self, resource: Resource, key: Key, since: float, until: float, digest: Digest | None = None
+    ) -> list[Version]:
+        """Return the versions that may have been the latest between two times, the newest first."""
+        versions = self.list_versions(resource, key, digest)
+        recent = []
+        for index in reversed(range(bisect_left(versions, until, key=attrgetter("began")))):
+            recent.append(versions[index])
+            if versions[index].ended < since:
+                break
+        return recent
+
+    def find_value(self, resource: Resource, key: Key, time: float) -> Object | None:
+        """Return the last state of an object that was certainly stored before a time."""
+        recent = self.list_recent(resource, key, time, time)
+        return recent[-1].value if recent and recent[-1].ended < time else None
+
+    def select_keys(self, resource: Resource, index: Index, value: Hashable, since: float, until: float) -> list[Key]:
+        """Return at least the keys that an index has had under a value between two times, in their order."""
+        if (resource, index) not in self._indexes:
+            self._indexes[resource, index] = self._build_index(resource, index)
+        keys = self._indexes[resource, index].get(value)
+        if not keys:
+            return []
+        since -= since % PERIOD_S
+        until += PERIOD_S - until % PERIOD_S
+        query = resource, index, value, since, until
+        if query not in self._periods:
+            self._periods[query] = [key for key in keys if _may_exist(self.list_versions(resource, key), since, until)]
+        return self._periods[query]
+
+    def _build_index(self, resource: Resource, index: Index) -> dict[Hashable, list[Key]]:
+        built = defaultdict(list)
+        for key in sorted(self.list_keys(resource)):
+            values: set[Hashable] = set()
+            unknown = {(UNKNOWN, key.namespace), (UNKNOWN, "")}
+            for version in self.list_versions(resource, key):
+                try:
+                    if version.value:
+                        values.update(index(version.value))
+                    elif version.lack and version.call.body and _is_creation(version.call):
+                        body = version.call.body
+                        values.update(index(body | {"metadata": body["metadata"] | {"namespace": key.namespace}}))
+                    elif version.lack and (_is_creation(version.call) or self.has_start("")):
+                        values |= unknown
+                except MALFORMED:
+                    values |= unknown
+            for value in values:
+                built[value].append(key)
+        return built
+
+
+def _guess_start(versions: list[Version]) -> None:
+    """Let an object whose creation is not recorded have its first known state since its creationTimestamp."""
+    start = Version(versions[0].call, -inf, -inf, 0, inf, None, NO_START)
+    versions.insert(0, start)
+    with suppress(*MALFORMED, StopIteration):
+        count, known = next((index, version.value) for index, version in enumerate(versions) if version.value)
+        start.began = seconds(known["metadata"]["creationTimestamp"])
+        start.ended = start.began + 1
+        for version in versions[:count]:
+            if version.lack:
+                version.value = known | {"metadata": known["metadata"] | {"resourceVersion": ANY_REVISION}}
+    start.high = versions[1].low - 0.5
+    start.began = min(start.began, versions[1].began)
+
+
+def _has_between(times: Sequence[float], since: float, until: float) -> bool:
+    return bisect_left(times, since) < bisect_left(times, until)
+
+
+def _is_creation(call: Call) -> bool:
+    """Whether a call creates its object. Server-side apply does that with a patch."""
+    return not call.subresource and (call.method == "POST" or call.code == 201)
+
+
+def _may_exist(versions: Sequence[Version], since: float, until: float) -> bool:
+    last = versions[-1]
+    return versions[0].began < until and bool(last.value or last.lack or last.ended >= since)
+
+
+def _group_by_object(calls: Iterable[Call], existing: Iterable[tuple[Resource, Key]]) -> dict[tuple[Resource, Key], list[Call]]:
+    groups: dict[tuple[Resource, Key], list[Call]] = defaultdict(list)
+    known: dict[tuple[Resource, str], dict[Key, None]] = defaultdict(dict)
+    for resource, key in existing:
+        groups[resource, key] = []
+        known[resource, key.namespace][key] = None
+    for call in calls:
+        neighbours = known[call.resource, call.key.namespace]
+        if call.key.name or call.method == "POST":
+            key = call.key if call.key.name else call.key._replace(name=f"(unnamed {call.place})")
+            neighbours[key] = None
+            groups[call.resource, key].append(call)
+        elif call.method == "DELETE" and call.is_accepted:
+            keys: Iterable[Key] = neighbours
+            # Without its response, a deletion of a collection may have had a selector. The namespace controller uses none.
+            deletion = call if call.sender else replace(call, code=500)
+            with suppress(*MALFORMED):
+                keys = [key for item in (call.response or {})["items"] or () if (key := key_of(item)) in neighbours]
+                deletion = call
+            for key in keys:
+                groups[call.resource, key].append(deletion)
+    return groups

@@ -1,0 +1,73 @@
+"""What the engine must know of a controller to explain its writes: one `Subject`. The table of them is in subjects/.
+
+A real sync depends on things that no log shows, such as the order of a map, a timer or its expectations. A subject reads such
+choices from the logged requests of an `Attempt`, or lists them as `variants`, and passes them to the reference as arguments.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Hashable, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Digest, Store
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import Resource
+
+Steps = Generator[Any, Any, Any]
+"""A sync of the reference. It yields requests and is sent their responses. Anything else that it yields is ignored."""
+
+
+class Attempt(NamedTuple):
+    """The arguments of one sync that might have sent `calls[0]`."""
+
+    view: Cache
+    key: Any
+    now: float
+    variant: Any
+    calls: Sequence[Call]
+    """The next logged writes for the key. It is empty when the engine looks for a write that never came."""
+    earlier: Sequence[Call]
+    """The writes of the last few syncs for the key."""
+
+    def reconcile(self, controller: Controller, memory: Hashable = None) -> Steps:
+        """Start a sync of a controller with these arguments."""
+        return controller.reconcile(self.view, memory, self.key, self.now)
+
+
+def find_own_key(call: Call, _store: Store) -> Iterable[Hashable]:
+    """Return the key of the written object."""
+    return (call.key,)
+
+
+class Subject(NamedTuple):
+    """A controller whose writes are explained."""
+
+    name: str
+    """Its name in results."""
+    start: Callable[[Attempt], Steps]
+    find_keys: Callable[[Call, Store], Iterable[Hashable]] = find_own_key
+    """Returns the keys whose sync may have sent a write, the likeliest first."""
+    sender: str = ""
+    """The sender of its calls, if that is not its name."""
+    claims: Callable[[Call], bool] = lambda _call: True
+    """Whether a write of the sender is this controller's. The first subject of the table that claims a write gets it."""
+    variants: Sequence[Any] = (None,)
+    """The hidden states in which a sync may start, the usual one first."""
+    awaits: Callable[[Any, Call], bool] = lambda _variant, _call: False
+    """Whether a variant runs only when the cache has the effect of an earlier write for the key."""
+    rereads: tuple[Resource, ...] = ()
+    """The collections from which it gets objects anew in the middle of a sync."""
+    digests: Mapping[Resource, Digest] = {}
+    """All that it reads of the objects of a collection. Versions with equal digests are tried only once."""
+    ignored: frozenset[str] = frozenset()
+    """The names of fields that are not compared."""
+    doubt: Callable[[Call], str] = lambda _call: ""
+    """Returns why an unexplained write may be right nevertheless, as when it depends on a flag. It is then no violation."""
+    watcher: Controller | None = None
+    """If given, writes that never came are searched for each object of the first collection that this watches."""
+    is_namespaced: bool = True
+    """Whether all writes of a sync are in one namespace, so that namespaces can be explained separately."""
+    has_stages: bool = False
+    """Whether its variants are stages of one real sync, which share the version of the owner."""

@@ -1,0 +1,67 @@
+"""The controllers that delete what others have made, as subjects: both garbage collectors, taint eviction, and the TTL of Jobs.
+
+Timers that live only in a controller's memory are taken to have run out. The rules check that they have.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
+from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import list_owners
+from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.client.view import Key, View
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
+from kubeproof.impl.controllers.kinds import BY_NAME
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.pod_garbage_collector import pod_garbage_collector
+from kubeproof.impl.controllers.taint_eviction import taint_eviction
+from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
+
+GARBAGE_COLLECTOR = garbage_collector(AS_RELEASED)
+TAINT_EVICTION = taint_eviction(AS_RELEASED)
+POD_COLLECTOR = pod_garbage_collector(DEFAULT._replace(terminated_pod_gc_threshold=0))
+"""Logs do not show --terminated-pod-gc-threshold, so any pod that has ended may go."""
+
+
+def _find_items(call: Call, store: Store) -> Iterator[Item]:
+    """Yield the written object, and for a patch the owners that may have orphaned it."""
+    yield Item(call.resource, call.key)
+    if call.method != "PATCH":
+        return
+    for owner in list_owners(call, store):
+        name = owner["apiVersion"], owner["kind"]
+        if name in BY_NAME:
+            resource, _, is_namespaced = BY_NAME[name]
+        elif name in store.kinds:
+            resource, is_namespaced = store.kinds[name]
+        else:
+            continue
+        yield Item(resource, Key(call.key.namespace if is_namespaced else "", owner["name"]))
+
+
+def _start_pod_collector(attempt: Attempt) -> Steps:
+    """Run the periodic pass on one pod and its node, since it treats each pod by itself."""
+    view = View(attempt.view.release)
+    pod = attempt.view.get(PODS, attempt.key)
+    node = Key("", pod["spec"].get("nodeName", "") if pod else "")
+    view.put(PODS, attempt.key, pod)
+    view.put(NODES, node, attempt.view.get(NODES, node))
+    return POD_COLLECTOR.reconcile(view, ((node.name, 0),), "pods", attempt.now)
+
+
+COLLECTORS = (
+    Subject(GARBAGE_COLLECTOR.name, lambda attempt: attempt.reconcile(GARBAGE_COLLECTOR), _find_items, is_namespaced=False),
+    Subject(POD_COLLECTOR.name, _start_pod_collector),
+    Subject(
+        TAINT_EVICTION.flag_name,
+        lambda attempt: attempt.reconcile(TAINT_EVICTION, attempt.now),
+        sender=TAINT_EVICTION.name,
+        claims=lambda call: call.resource == PODS and call.method != "PUT",
+        digests={NODES: lambda node: [node["spec"].get("taints")]},
+    ),
+    Subject(TTL_AFTER_FINISHED.name, lambda attempt: attempt.reconcile(TTL_AFTER_FINISHED), watcher=TTL_AFTER_FINISHED),
+)

@@ -1,0 +1,69 @@
+"""The controllers that publish the pods of a Service, as subjects. Which slice gets a new endpoint is read from the writes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
+from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import list_metadata
+from kubeproof.impl.client.requests import NODES, PODS, Object
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.controllers.adoption import labels_of
+from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
+from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
+from kubeproof.impl.controllers.slices import SERVICE_NAME
+
+
+def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequence[Object]:
+    """Order pods as the next write of each slice lists them. Existing slices are filled before new ones."""
+    next_writes: dict[Key, Call] = {}
+    for call in attempt.calls:
+        next_writes.setdefault(call.key, call)
+    ranks: dict[str, int] = {}
+    for call in sorted(next_writes.values(), key=lambda call: call.method == "POST"):
+        for endpoint in (call.body or {}).get("endpoints") or ():
+            ranks.setdefault(endpoint.get("targetRef", {}).get("name"), len(ranks))
+    return sorted(pods, key=lambda pod: ranks.get(pod["metadata"]["name"], len(ranks)))[:count]
+
+
+def _find_service_keys(call: Call, store: Store) -> Iterator[Key]:
+    for metadata in list_metadata(call, store):
+        if name := (metadata.get("labels") or {}).get(SERVICE_NAME):
+            yield Key(call.key.namespace, name)
+
+
+def _digest_endpoint(pod: Object) -> object:
+    """Return what makes the endpoint of a pod, or None if it has none."""
+    status = pod["status"]
+    if not status.get("podIP") or has_ended(pod):
+        return None
+    return pod["metadata"]["uid"], labels_of(pod), status["podIP"], status.get("podIPs"), is_ready(pod), is_deleted(pod)
+
+
+def _doubt_size(call: Call) -> str:
+    endpoints = call.body.get("endpoints") if isinstance(call.body, dict) else None
+    is_large = isinstance(endpoints, list) and len(endpoints) > DEFAULT.max_endpoints_per_slice
+    return "the controller may have another --max-endpoints-per-slice" if is_large else ""
+
+
+OF_SERVICES = (
+    Subject(
+        "endpointslice-controller",
+        lambda attempt: attempt.reconcile(endpoint_slices(DEFAULT, partial(_pick_listed, attempt))),
+        _find_service_keys,
+        digests={PODS: _digest_endpoint, NODES: lambda node: [labels_of(node).get(ZONE)]},
+        doubt=_doubt_size,
+        watcher=endpoint_slices(DEFAULT),
+    ),
+    Subject(
+        ENDPOINTS_OF_SERVICES.name,
+        lambda attempt: attempt.reconcile(ENDPOINTS_OF_SERVICES),
+        digests={PODS: _digest_endpoint},
+        watcher=ENDPOINTS_OF_SERVICES,
+    ),
+)

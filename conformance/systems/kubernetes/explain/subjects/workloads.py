@@ -1,0 +1,186 @@
+"""The controllers of workloads and of their disruption budgets, as subjects.
+
+Their hidden choices are ties, hashes and expectations. A tie is broken in favor of the pods and nodes in the logged writes, and a
+hash is read from the logged name. A sync that creates or deletes pods must have seen those of the syncs before it, which is what
+exposes a pod that was created twice.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from enum import Enum, auto
+from functools import partial
+from itertools import takewhile
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
+from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import find_owner_keys
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
+    DEPLOYMENTS,
+    JOBS,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
+    REPLICA_SETS,
+    STATEFUL_SETS,
+    Object,
+)
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.daemon_pods import target_of
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Stage, daemon_set
+from kubeproof.impl.controllers.deployment import DEPLOYMENT, deployment_controller
+from kubeproof.impl.controllers.disruption import DISRUPTION
+from kubeproof.impl.controllers.job import JOB, Expectations, job_controller
+from kubeproof.impl.controllers.job_pods import Backoff
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
+from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
+from kubeproof.impl.controllers.rollout import template_of
+from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.controllers.template_hash import template_hash
+
+STATEFUL_SET = stateful_set(AS_RELEASED)
+
+
+class State(Enum):
+    """What a controller remembers of a key."""
+
+    SATISFIED = auto()
+    EXPECTING = auto()
+    """It has not yet observed all pods that it has created or deleted."""
+    BACKING_OFF = auto()
+    """It delays new pods because earlier ones have failed."""
+
+
+def _pick_logged(attempt: Attempt, candidates: Sequence[Any], count: int) -> Sequence[Any]:
+    """Of equally good pods or names of nodes, take those that the logged sync has deleted or has created pods for."""
+    ranks: dict[str, int] = {}
+    for call in takewhile(lambda call: call.subresource != "status", attempt.calls):
+        if call.resource == PODS:
+            ranks.setdefault(target_of(call.body) if call.method == "POST" else call.key.name, len(ranks))
+
+    def rank(candidate: str | Object) -> int:
+        return ranks.get(candidate if isinstance(candidate, str) else candidate["metadata"]["name"], len(ranks))
+
+    return sorted(candidates, key=rank)[:count]
+
+
+def _read_hash(attempt: Attempt, template: Object, collisions: int | None) -> str:
+    """Return the hash in the name of a created ReplicaSet or revision. A template keeps its hash until that collides."""
+    created = [call for call in attempt.earlier if call.method == "POST" and call.resource == REPLICA_SETS]
+    same = [call for call in created if collisions is None and template_of(call.body) == template]
+    for call in (*same, *attempt.calls, *reversed(attempt.earlier)):
+        if call.method == "POST" and call.resource in (REPLICA_SETS, CONTROLLER_REVISIONS):
+            return call.key.name.rpartition("-")[2]
+    return template_hash(template, collisions)
+
+
+def _awaits_pods(variant: State | Stage, call: Call) -> bool:
+    is_scaling = call.resource == PODS and call.method in ("POST", "DELETE") and call.is_accepted
+    return is_scaling and variant not in (State.EXPECTING, Stage.CLEAN_UP, Stage.STATUS)
+
+
+def _describe_replicator(kind: str, make: Callable[..., Controller]) -> Subject:
+    def start(attempt: Attempt) -> Steps:
+        is_expecting = attempt.variant is State.EXPECTING
+        return attempt.reconcile(make(AS_RELEASED, partial(_pick_logged, attempt), is_expecting=is_expecting))
+
+    usual = make(AS_RELEASED)
+    variants = (State.SATISFIED, State.EXPECTING)
+    return Subject(usual.name, start, partial(find_owner_keys, kind), variants=variants, awaits=_awaits_pods, watcher=usual)
+
+
+def _start_deployment(attempt: Attempt) -> Steps:
+    return attempt.reconcile(deployment_controller(hasher=partial(_read_hash, attempt)))
+
+
+def _start_daemon_set(attempt: Attempt) -> Steps:
+    return attempt.reconcile(
+        daemon_set(partial(_pick_logged, attempt), hasher=partial(_read_hash, attempt), stage=attempt.variant)
+    )
+
+
+def _start_job(attempt: Attempt) -> Steps:
+    state = attempt.variant
+    if not attempt.calls and (job := attempt.view.get(JOBS, attempt.key)) and job["status"].get("failed"):
+        state = State.BACKING_OFF  # That takes up to ten minutes, so no pod is overdue.
+    patched = {call.key for call in attempt.earlier if call.method == "PATCH" and call.is_accepted and _untracks(call)}
+    untracked = frozenset(patched - {call.key for call in attempt.calls if call.method == "PATCH"})
+    controller = job_controller(partial(_pick_logged, attempt), Expectations(state is State.EXPECTING, untracked))
+    return attempt.reconcile(controller, Backoff(1, attempt.now) if state is State.BACKING_OFF else None)
+
+
+def _untracks(patch: Call) -> bool:
+    return "$deleteFromPrimitiveList/finalizers" in patch.body["metadata"]
+
+
+def _find_job_keys(call: Call, store: Store) -> Iterator[Hashable]:
+    yield from find_owner_keys("Job", call, store)
+    if call.resource == PODS and call.method == "PATCH":
+        yield "pod", call.key
+
+
+def _find_stateful_set_keys(call: Call, store: Store) -> Iterator[Key]:
+    yield from find_owner_keys("StatefulSet", call, store)
+    if call.resource == PERSISTENT_VOLUME_CLAIMS:
+        # A claim is called TEMPLATE-SET-ORDINAL, and both names may have hyphens.
+        words = call.key.name.split("-")[:-1]
+        keys = [Key(call.key.namespace, "-".join(words[start:])) for start in range(1, len(words))]
+        yield from [key for key in keys if store.list_versions(STATEFUL_SETS, key)]
+
+
+def _digest_scale(owner: Object) -> object:
+    return owner["metadata"]["uid"], owner["metadata"].get("ownerReferences"), owner["spec"].get("replicas")
+
+
+def _digest_health(pod: Object) -> object:
+    return pod["metadata"].get("labels"), pod["metadata"].get("ownerReferences"), is_deleted(pod), is_ready(pod)
+
+
+OF_WORKLOADS = (
+    _describe_replicator("ReplicaSet", replica_set),
+    _describe_replicator("ReplicationController", replication_controller),
+    Subject(
+        DEPLOYMENT.name,
+        _start_deployment,
+        partial(find_owner_keys, "Deployment"),
+        rereads=(REPLICA_SETS,),
+        digests={PODS: lambda pod: (pod["metadata"].get("ownerReferences"), has_ended(pod))},
+        watcher=DEPLOYMENT,
+    ),
+    Subject(
+        STATEFUL_SET.name,
+        lambda attempt: attempt.reconcile(STATEFUL_SET),
+        _find_stateful_set_keys,
+        rereads=(STATEFUL_SETS, PERSISTENT_VOLUME_CLAIMS),
+        digests={PERSISTENT_VOLUME_CLAIMS: lambda claim: (claim["metadata"].get("ownerReferences"), is_deleted(claim))},
+        watcher=STATEFUL_SET,
+    ),
+    Subject(
+        DAEMON_SET.name,
+        _start_daemon_set,
+        partial(find_owner_keys, "DaemonSet"),
+        variants=(Stage.MANAGE, Stage.CLEAN_UP, Stage.UPDATE, Stage.STATUS),
+        awaits=_awaits_pods,
+        has_stages=True,
+        digests={NODES: lambda node: (node["metadata"].get("labels"), node["spec"].get("taints"))},
+        watcher=DAEMON_SET,
+    ),
+    Subject(JOB.name, _start_job, _find_job_keys, variants=tuple(State), awaits=_awaits_pods, watcher=JOB),
+    Subject(
+        DISRUPTION.name,
+        lambda attempt: attempt.reconcile(DISRUPTION),
+        lambda call, _store: [("pod", call.key)],
+        claims=lambda call: call.resource == PODS,
+    ),
+    Subject(
+        DISRUPTION.name,
+        lambda attempt: attempt.reconcile(DISRUPTION),
+        digests={PODS: _digest_health, DEPLOYMENTS: _digest_scale, REPLICA_SETS: _digest_scale, STATEFUL_SETS: _digest_scale},
+        watcher=DISRUPTION,
+    ),
+)

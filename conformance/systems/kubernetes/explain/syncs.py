@@ -1,0 +1,141 @@
+"""Runs one sync of the reference against the logged requests, for search.py and omissions.py.
+
+Each write of the reference must be among the next logged ones, and gets the logged response. The sync stops at the first that is
+not, since a real one can be interrupted anywhere. Many logs omit reads and rejected writes, so the recorded versions respond to
+these.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
+from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.controller import Failed
+from kubeproof.impl.client.requests import NAMESPACES, Resource, collection_of
+from kubeproof.impl.client.view import Key, by_namespace
+from kubeproof.impl.controllers.batches import NAMESPACE_TERMINATING
+
+MOST_REQUESTS = 5000
+"""No sync sends more, unless malformed objects make it loop."""
+FAILURE = {"kind": "Status", "message": "rejected"}
+TERMINATING = Response(403, FAILURE | {"details": {"causes": [{"reason": NAMESPACE_TERMINATING}]}})
+
+
+class Sync(NamedTuple):
+    """The logged writes that a sync has sent, and its first write that is not logged."""
+
+    calls: list[Call]
+    extra: Request | None = None
+
+
+def run_sync(subject: Subject, attempt: Attempt, omitted: frozenset[Omission], horizon: float = inf) -> Sync:
+    """Run the reference on a cache that lacks some versions."""
+    cache = attempt.view
+    pending = [*attempt.calls]
+    cache.reset(omitted, pending, horizon)
+    sent: list[Call] = []
+    extra = None
+    response = None
+    try:
+        steps = subject.start(attempt)
+        for _ in range(MOST_REQUESTS):
+            request = steps.send(response)
+            if not isinstance(request, Request):
+                response = None
+            elif request.method == "GET":
+                response = _read(cache, request.path)
+            elif (response := _write(subject, cache, request, pending, sent)) is None:
+                extra = request
+                break
+    except (StopIteration, Failed):
+        pass
+    except MALFORMED as error:
+        cache.note_lack(f"the reference cannot read the logged objects ({type(error).__name__}: {str(error)[:60]})")
+    # The syncs of one key do not overlap. So what began after a foreign write had ended belongs to a later one.
+    return Sync([call for call in sent if not pending or call is attempt.calls[0] or call.began < pending[0].ended], extra)
+
+
+def parse_path(path: str) -> tuple[Resource, Key]:
+    """Return the collection and the object of a path. The name is empty for a collection."""
+    resource, namespace = collection_of(path)
+    name = path.removeprefix(resource.path(namespace)).removeprefix("/").partition("/")[0]
+    return resource, Key(namespace, name)
+
+
+def _write(subject: Subject, cache: Cache, request: Request, pending: list[Call], sent: list[Call]) -> Response | None:
+    """Move the logged write that equals a request from `pending` to `sent`, and return its response."""
+    cache.writes += 1
+    body = decode_body(request)
+    for call in pending:
+        is_alike = call.method == request.method and call.path == request.path
+        if is_alike and not any(compare_write(call, body, cache.store, subject.ignored)):
+            pending.remove(call)
+            sent.append(call)
+            while pending and _is_retry(sent[-1], pending[0]):
+                sent.append(pending.pop(0))
+            return _respond(sent[-1], cache)
+        if call.method == "PUT" and call.subresource == "status":
+            break  # No write is concurrent with that of the status.
+    return _reject(cache, request, body, pending[0].began) if pending else None
+
+
+def _is_retry(call: Call, following: Call) -> bool:
+    is_retried = call.code == 429 or (call.code == 409 and call.method == "PUT")
+    return is_retried and following.path == call.path and following.body == call.body
+
+
+def _respond(call: Call, cache: Cache) -> Response:
+    if not call.is_accepted:
+        return Response(max(call.code, 400), FAILURE | (call.response or {}))
+    if call.response:
+        return Response(call.code, call.response)
+    recent = cache.store.list_recent(call.resource, call.key, call.began, call.ended)
+    return Response(call.code, next((version.value for version in recent if version.value), call.body or {}))
+
+
+def _reject(cache: Cache, request: Request, body: Any, time: float) -> Response | None:
+    """Return the error with which an API server may have rejected a write that is not logged, or None."""
+    resource, key = parse_path(request.path)
+    store = cache.store
+    if request.method == "POST" and not key.name:
+        namespace = store.list_recent(NAMESPACES, Key("", key.namespace), time, time)
+        if namespace and namespace[0].value and "deletionTimestamp" in namespace[0].value["metadata"]:
+            return TERMINATING
+        recent = store.list_recent(resource, key._replace(name=body["metadata"].get("name", "")), time, time)
+        return Response(409, FAILURE) if any(version.value for version in recent) else None
+    recent = store.list_recent(resource, key, time, time)
+    if not recent:
+        return None
+    if recent[0].value is None and not recent[0].lack:
+        return Response(404, FAILURE)
+    base = read_revision(body, "preconditions" if request.method == "DELETE" else "metadata")
+    return Response(409, FAILURE) if 0 < base < recent[0].low else None
+
+
+def _read(cache: Cache, path: str) -> Response:
+    if path.count("/") <= (2 if path.startswith("/api/") else 3):
+        return _discover(cache, path)
+    resource, key = parse_path(path)
+    if not key.name:
+        return Response(
+            200, {"items": cache.select(resource, by_namespace, key.namespace) if key.namespace else cache.all(resource)}
+        )
+    value = cache.reread(resource, key)
+    return Response(200, value) if value else Response(404, FAILURE)
+
+
+def _discover(cache: Cache, path: str) -> Response:
+    """Respond with the kinds of an API group that the recording has."""
+    cache.note_lack(f"the logs lack the definitions of {path}")
+    served = [
+        {"kind": kind, "name": resource.plural + subresource, "namespaced": is_namespaced}
+        for (_, kind), (resource, is_namespaced) in cache.store.kinds.items()
+        for subresource in ("", "/scale")
+        if resource.group_version == path
+    ]
+    return Response(200, {"resources": served})

@@ -1,0 +1,49 @@
+"""Puts a finding into words, for the results of the commands that use the engine."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding
+from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
+
+VERBS = {"POST": "creates", "PUT": "updates", "PATCH": "patches", "DELETE": "deletes"}
+LONGEST_VALUE = 120
+
+
+def describe_finding(finding: Finding) -> str:
+    """Return one sentence with the write, and with what the reference does instead."""
+    if not finding.request:
+        return f"{finding.controller} does not react to this change, after which the reference {_describe(finding.reference)}"
+    written = f"{finding.controller} {_describe(finding.request)}"
+    if not finding.differences:
+        return f"{written}, where the reference {_describe(finding.reference) if finding.reference else 'writes nothing'}"
+    path, logged, reference = max(finding.differences, key=matters)
+    verb = "has" if finding.reference == finding.request else "leaves it"
+    return f"{written} with {format_path(path)} {format_value(logged)}, where the reference {verb} {format_value(reference)}"
+
+
+def format_path(path: Sequence[str]) -> str:
+    """Return the path of a field, such as `spec.containers[0].image`."""
+    return ".".join(path).replace(".[", "[")
+
+
+def format_value(value: object) -> str:
+    """Return the start of a value's JSON, or "unset"."""
+    text = "unset" if value is None else json.dumps(value, ensure_ascii=False)
+    return text if len(text) <= LONGEST_VALUE else f"{text[:LONGEST_VALUE]}..."
+
+
+def _describe(request: str) -> str:
+    """Turn a method and a path into a phrase such as "deletes pods default/web" or "creates pods in default"."""
+    method, _, path = request.partition(" ")
+    parts = path.split("/")[3 if path.startswith("/api/") else 4 :]
+    match parts:
+        case ["namespaces", namespace, plural] if plural not in ("status", "finalize"):
+            target = f"{plural} in {namespace}"
+        case ["namespaces", namespace, plural, name, *subresource]:
+            target = f"{plural} {'/'.join((namespace, name, *subresource))}"
+        case _:
+            target = "/".join(parts).replace("/", " ", 1)
+    return f"{VERBS[method]} {target}"
