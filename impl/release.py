@@ -150,6 +150,36 @@ class Behaviour(Enum):
         "pkg/controller/job/job_controller.go, manageJob",
         is_in_mix=True,
     )
+    TAINTS_ADDED_FIRST = Row(
+        Release.V1_34,
+        "A node gets new taints in one patch, in the order of its conditions, and loses old ones in a second.",
+        "pkg/controller/util/node/controller_utils.go, SwapNodeControllerTaint",
+    )
+    EMPTY_COLLECTIONS_DELETED = Row(
+        Release.V1_34,
+        "Each collection of a terminating namespace is deleted, even an empty one.",
+        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
+    )
+    STALE_NAMESPACES_FINALIZED = Row(
+        Release.V1_34,
+        "A namespace is first finalized with the version from before the write of its status, which conflicts.",
+        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
+    )
+    UNKNOWN_KINDS_UNCOUNTED = Row(
+        Release.V1_34,
+        "A quota reports no usage for a kind that is not served, instead of 0.",
+        "pkg/controller/resourcequota/resource_quota_controller.go, syncResourceQuota",
+    )
+    STATIC_VOLUMES_LEFT_TO_DRIVERS = Row(
+        Release.V1_34,
+        "A released CSI volume that nobody has provisioned waits for its driver to delete it. Otherwise it fails.",
+        "pkg/controller/volume/persistentvolume/pv_controller.go, findDeletablePlugin",
+    )
+    EPHEMERAL_CLAIMS_HELD = Row(
+        Release.V1_34,
+        "An ephemeral claim is protected until its pod is deleted without a grace period, not until the pod has ended.",
+        "pkg/controller/volume/pvcprotection/pvc_protection_controller.go, podIsShutDown",
+    )
     EXISTING_JOBS_ADOPTED = Row(
         Release.V1_37,
         "A CronJob lists a Job as active that it created before a crash or a failed write.",

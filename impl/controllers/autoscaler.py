@@ -6,7 +6,7 @@ no value, the workload may grow, but does not shrink.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable
+from collections.abc import Callable, Generator, Iterable
 from functools import partial
 from typing import Any
 
@@ -26,12 +26,15 @@ from kubeproof.impl.controllers.options import Options
 ABLE, ACTIVE = "AbleToScale", "ScalingActive"
 ATTEMPTS = 5
 """How often a scale is sent if it conflicts (client-go's retry.DefaultRetry)."""
+Measure = Callable[[Workload, Object], Proposal]
+"""Evaluates one metric. Raises NoMetric."""
 
 
 class Round:
     """One step for an autoscaler. It gathers the new status in `autoscaler`, and what is to be remembered in `history`."""
 
-    def __init__(self, view: View, autoscaler: Object, history: History, now: float) -> None:
+    def __init__(self, view: View, autoscaler: Object, history: History, now: float, measure: Measure) -> None:
+        self._measure = measure
         self.autoscaler, self.history = autoscaler, history
         self._view, self._spec, self._now = view, autoscaler["spec"], now
 
@@ -98,7 +101,7 @@ class Round:
         proposals, shown, failures = [], [], []
         for metric in self._spec["metrics"]:
             try:
-                proposals.append(proposal(workload, metric))
+                proposals.append(self._measure(workload, metric))
                 shown.append(proposals[-1].status)
             except NoMetric as error:
                 reason = f"FailedGet{metric['type']}Metric"
@@ -153,10 +156,11 @@ def _update_scale(path: str, scale: Object, replicas: int) -> Generator[Request,
     return response
 
 
-def autoscaler(options: Options) -> Controller:
+def autoscaler(options: Options, measure: Measure = proposal) -> Controller:
     """The controller for all autoscalers."""
     watches = (Watched(AUTOSCALERS, _changed), Watched(PODS, no_keys), Watched(DEFINITIONS, no_keys))
-    return Controller("horizontal-pod-autoscaler", watches, partial(_reconcile, options.horizontal_pod_autoscaler_sync_period))
+    reconcile = partial(_reconcile, options.horizontal_pod_autoscaler_sync_period, measure)
+    return Controller("horizontal-pod-autoscaler", watches, reconcile)
 
 
 def _changed(_view: View, change: Change) -> Iterable[Key]:
@@ -165,12 +169,12 @@ def _changed(_view: View, change: Change) -> Iterable[Key]:
     return (key_of(change.value),) if old != new else ()
 
 
-def _reconcile(period: float, view: View, memory: History | None, key: Key, now: float) -> Reporting:
+def _reconcile(period: float, measure: Measure, view: View, memory: History | None, key: Key, now: float) -> Reporting:
     seen = view.get(AUTOSCALERS, key)
     if seen is None:
         return None
     uid, is_stale = seen["metadata"]["uid"], False
-    round_ = Round(view, seen, memory if memory and memory.uid == uid else History(uid), now)
+    round_ = Round(view, seen, memory if memory and memory.uid == uid else History(uid), now, measure)
     yield from round_.run()
     if round_.autoscaler["status"] != seen["status"]:
         is_stale = (yield replace(f"{AUTOSCALERS.path(*key)}/status", round_.autoscaler)).code == 409

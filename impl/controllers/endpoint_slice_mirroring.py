@@ -12,12 +12,14 @@ from kubeproof.impl.client.controller import Change, Controller, Watched, Work
 from kubeproof.impl.client.owners import owner_reference
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
-from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, planned, ports_key, written
+from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, Plan, ports_key, written
 
 NAME = "endpointslicemirroring-controller.k8s.io"
 SKIP = "endpointslice.kubernetes.io/skip-mirror"
 LEADER = "control-plane.alpha.kubernetes.io/leader"
 LEFT_OUT = ("endpoints.kubernetes.io/last-change-trigger-time", "kubectl.kubernetes.io/last-applied-configuration")
+COPIED = ("labels", "annotations", "ownerReferences")
 MOST = 1000
 """Endpoints of one subset that are copied."""
 
@@ -34,25 +36,40 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
     slices = view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))
     own = [each for each in slices if each["metadata"]["labels"].get(MANAGED_BY) == NAME]
     if endpoints is None or service is None or service["spec"].get("selector") or _is_skipped(endpoints):
-        yield from written(planned(own, (), {}, MOST, {}), key.namespace)
+        yield from written(Plan([], [], own), key.namespace)
         return
     for family in ("IPv4", "IPv6"):
         groups: dict[object, Group] = {}
         for subset in endpoints.get("subsets") or ():
             ports = [{"name": "", **port} for port in subset.get("ports") or ()]
             if found := _endpoints(subset, family):
-                groups.setdefault(ports_key(ports), Group(ports, [])).endpoints.extend(found)
+                listed = groups.setdefault(ports_key(ports), Group(ports, [])).endpoints
+                listed.extend(endpoint for endpoint in found if endpoint not in listed)
         empty = _empty(endpoints, family)
         old = [each for each in own if each["addressType"] == family]
-        plan = planned(old, groups.values(), empty["metadata"]["labels"], MOST, empty)
-        yield from written(plan._replace(changed=[*map(_without_version, plan.changed)]), key.namespace)
+        plan = _plan(old, groups.values(), empty)
+        yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace)
 
 
-def _without_version(value: Object) -> Object:
-    """Return a slice that overwrites whichever version is stored (reconcileByPortMapping)."""
-    return value | {
-        "metadata": {name: each for name, each in value["metadata"].items() if name not in ("uid", "resourceVersion")}
-    }
+def _plan(old: list[Object], groups: Iterable[Group], empty: Object) -> Plan:
+    """Give each group one slice. A changed one is built anew, and overwrites any stored version (reconcileByPortMapping)."""
+    plan = Plan([], [], [*old])
+    for group in groups:
+        new = empty | {"ports": group.ports, "endpoints": group.endpoints[:MOST]}
+        present = next((value for value in old if ports_key(value.get("ports")) == ports_key(group.ports)), None)
+        if present is None:
+            plan.new.append(new)
+            continue
+        plan.surplus.remove(present)
+        if _summarize(present) != _summarize(new):
+            metadata = {name: new["metadata"][name] for name in COPIED}
+            plan.changed.append(new | {"metadata": metadata | key_of(present)._asdict()})
+    return plan
+
+
+def _summarize(value: Object) -> object:
+    endpoints = sorted(value.get("endpoints") or (), key=lambda endpoint: endpoint["addresses"])
+    return endpoints, [value["metadata"].get(name) or None for name in COPIED]
 
 
 def _is_skipped(endpoints: Object) -> bool:

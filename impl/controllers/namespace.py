@@ -12,12 +12,13 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.conditions import Condition, with_conditions
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work, sent, sent_unless_gone
+from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, sent, sent_unless_gone
 from kubeproof.impl.client.requests import NAMESPACES, PODS, Object, Resource, delete_all, get, replace
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.pods import has_ended
+from kubeproof.impl.release import Behaviour, Release
 
 GRACE_S = 5
 """Other API servers need this time to see that the namespace is being deleted."""
@@ -60,9 +61,11 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
     if not found or "deletionTimestamp" not in found["metadata"] or not found["spec"].get("finalizers"):
         return None
     age = now - seconds(found["metadata"]["deletionTimestamp"])
-    remaining = yield from _empty(key.name, age)
-    yield from _report(bugs, found, remaining, now)
+    remaining = yield from _empty(view.release, key.name, age)
+    reported = yield from _report(bugs, found, remaining, now)
     if not remaining:
+        if not view.release.has(Behaviour.STALE_NAMESPACES_FINALIZED):
+            found = reported
         yield from _finalize(found)
         return None
     if any(each.is_unexpected for each in remaining):
@@ -71,21 +74,21 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
     return Next(now + pause, pause)
 
 
-def _empty(name: str, age: float) -> Generator[Request, Response, list[Remaining]]:
+def _empty(release: Release, name: str, age: float) -> Generator[Request, Response, list[Remaining]]:
     """Delete everything in a namespace that was deleted `age` seconds ago; while there are pods, only these."""
-    if pods := (yield from _delete(PODS, name, age)):
+    if pods := (yield from _delete(release, PODS, name, age)):
         return [pods]
     remaining = []
     for resource in (yield from _resources()):
-        remaining.append((yield from _delete(resource, name, age)))
+        remaining.append((yield from _delete(release, resource, name, age)))
     return [each for each in remaining if each]
 
 
-def _delete(resource: Resource, namespace: str, age: float) -> Generator[Request, Response, Remaining | None]:
+def _delete(release: Release, resource: Resource, namespace: str, age: float) -> Generator[Request, Response, Remaining | None]:
     """Delete all objects of a kind. Returns what is left."""
     path = resource.path(namespace)
     items = (yield from sent(get(path)))["items"]
-    if not items:
+    if not items and not release.has(Behaviour.EMPTY_COLLECTIONS_DELETED):
         return None
     graces = [
         each["spec"].get("terminationGracePeriodSeconds") or 0 for each in items if resource == PODS and not has_ended(each)
@@ -111,8 +114,8 @@ def _resources() -> Generator[Request, Response, list[Resource]]:
     return found
 
 
-def _report(bugs: Bugs, value: Object, remaining: list[Remaining], now: float) -> Work:
-    """Write what is left into the conditions of the namespace."""
+def _report(bugs: Bugs, value: Object, remaining: list[Remaining], now: float) -> Generator[Request, Response, Object]:
+    """Write what is left into the conditions of the namespace, and return it with its new version."""
     unexpected = [each for each in remaining if each.is_unexpected]
     if bugs.remaining_pods_denied and any(each.resource == PODS for each in remaining):
         remaining = []
@@ -137,7 +140,8 @@ def _report(bugs: Bugs, value: Object, remaining: list[Remaining], now: float) -
     if changed["status"] != value["status"]:
         response = yield from sent_unless_gone(replace(f"{NAMESPACES.path(*key_of(value))}/status", changed))
         if response:
-            value["metadata"] = response["metadata"]
+            return value | {"metadata": response["metadata"]}
+    return value
 
 
 def _finalizers(remaining: list[Remaining]) -> Counter[str]:
@@ -145,6 +149,15 @@ def _finalizers(remaining: list[Remaining]) -> Counter[str]:
 
 
 def _finalize(value: Object) -> Work:
-    """Remove the finalizer of this controller."""
-    left = [each for each in value["spec"]["finalizers"] if each != OWN_FINALIZER]
-    yield from sent_unless_gone(replace(f"{NAMESPACES.path(*key_of(value))}/finalize", value | {"spec": {"finalizers": left}}))
+    """Remove the finalizer of this controller. After a conflict, read the namespace and try again (retryOnConflictError)."""
+    path = NAMESPACES.path(*key_of(value))
+    uid = value["metadata"]["uid"]
+    while value["metadata"]["uid"] == uid:
+        left = [each for each in value["spec"].get("finalizers") or () if each != OWN_FINALIZER]
+        response = yield replace(f"{path}/finalize", value | {"spec": {"finalizers": left}})
+        if response.code < 400 or response.code == 404:
+            return
+        if response.code != 409:
+            break
+        value = yield from sent(get(path))
+    raise Failed(f"{path} could not be finalized")

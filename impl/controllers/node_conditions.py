@@ -8,7 +8,8 @@ from __future__ import annotations
 from kubeproof.impl.client.controller import Controller, Watched, Work
 from kubeproof.impl.client.requests import NODES, Object
 from kubeproof.impl.client.view import Key, View
-from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, change_taints, has_taint, patch_labels
+from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, has_taint, patch_labels, swap_taints
+from kubeproof.impl.release import Behaviour
 
 EFFECT = "NoSchedule"
 TAINTS = {
@@ -28,13 +29,15 @@ def reconcile(view: View, _memory: None, key: Key, now: float) -> Work:
     node = view.get(NODES, key)
     if node is None:
         return
-    conditions = {(each["type"], each["status"]) for each in node["status"].get("conditions") or ()}
-    wanted = {taint for condition, taint in TAINTS.items() if condition in conditions}
+    conditions = [(each["type"], each["status"]) for each in node["status"].get("conditions") or ()]
+    wanted = [TAINTS[condition] for condition in conditions if condition in TAINTS]
     if node["spec"].get("unschedulable"):
-        wanted.add(UNSCHEDULABLE)
+        wanted.append(UNSCHEDULABLE)
+    if not view.release.has(Behaviour.TAINTS_ADDED_FIRST):
+        wanted = sorted({*wanted})
     known = {*TAINTS.values(), UNSCHEDULABLE}
-    add = [(each, EFFECT) for each in sorted(wanted) if not has_taint(node, (each, EFFECT))]
-    yield from change_taints(node, now, add, [(each, EFFECT) for each in known - wanted])
+    add = [(each, EFFECT) for each in wanted if not has_taint(node, (each, EFFECT))]
+    yield from swap_taints(view.release, node, now, add, [(each, EFFECT) for each in known.difference(wanted)])
     yield from _label(node)
 
 

@@ -17,7 +17,7 @@ from kubeproof.impl.client.requests import LEASES, NODES, PODS, Object, get, rep
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import View, by_node, key_of
 from kubeproof.impl.controllers.bugs import Bugs
-from kubeproof.impl.controllers.node_taints import NOT_READY, UNREACHABLE, change_taints, has_taint
+from kubeproof.impl.controllers.node_taints import NOT_READY, UNREACHABLE, change_taints, has_taint, swap_taints
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import condition, is_ready
 from kubeproof.impl.controllers.zones import FULL, NEW, Zone, rate_of, state_of, zone_of
@@ -110,7 +110,7 @@ class Pass:
         if before != "Unknown":
             yield from sent_unless_gone(replace(f"{NODES.path('', name)}/status", _silenced(node, self._now)))
         if before == "True" or (last and last.has_unmarked_pods) or not self._bugs.pods_marked_once:
-            has_marked = yield from self._mark_pods(name)
+            has_marked = yield from mark_pods(self._view, name, self._now)
             self._signs[name] = sign._replace(has_unmarked_pods=not has_marked)
         return "Unknown"
 
@@ -122,16 +122,6 @@ class Pass:
             return Sign(heartbeat, renewal, self._now if ready or renewal else created)
         is_new = heartbeat != last.heartbeat or renewal > last.renewal
         return Sign(heartbeat, max(renewal, last.renewal), self._now if is_new else last.time)
-
-    def _mark_pods(self, name: str) -> Generator[Request, Response, bool]:
-        """Mark the cached pods of a node as not ready, and return whether that has succeeded for all (MarkPodsNotReady)."""
-        has_marked = True
-        for pod in self._view.select(PODS, by_node, name):
-            if is_ready(pod):
-                response = yield replace(f"{PODS.path(*key_of(pod))}/status", _mark_unready(pod, self._now))
-                if response.code >= 400 and response.code != 404:
-                    has_marked = False
-        return has_marked
 
     def _mark(self, node: Object, ready: str) -> Work:
         """Let a node wait for its taint. One that has the other taint gets it at once."""
@@ -148,7 +138,7 @@ class Pass:
 
     def _swap(self, node: Object, ready: str) -> Work:
         other = [taint for status, taint in EVICTING.items() if status != ready]
-        yield from change_taints(node, self._now, [EVICTING[ready]], other)
+        yield from swap_taints(self._view.release, node, self._now, [EVICTING[ready]], other)
 
     def _adapt(self, are_ready: dict[str, list[bool]]) -> Work:
         """Evict nobody while all nodes of all zones are down: then it is the connection."""
@@ -194,6 +184,17 @@ def _reconcile(options: Options, bugs: Bugs, view: View, memory: Memory | None, 
 
 def _renewal(lease: Object | None) -> str:
     return str(lease["spec"].get("renewTime") or "") if lease else ""
+
+
+def mark_pods(view: View, name: str, now: float) -> Generator[Request, Response, bool]:
+    """Mark the cached pods of a node as not ready, and return whether that has succeeded for all (MarkPodsNotReady)."""
+    has_marked = True
+    for pod in view.select(PODS, by_node, name):
+        if is_ready(pod):
+            response = yield replace(f"{PODS.path(*key_of(pod))}/status", _mark_unready(pod, now))
+            if response.code >= 400 and response.code != 404:
+                has_marked = False
+    return has_marked
 
 
 def _mark_unready(pod: Object, now: float) -> Object:

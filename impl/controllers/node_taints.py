@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection
 from kubeproof.impl.client.controller import Failed, Work, sent_unless_gone
 from kubeproof.impl.client.requests import NODES, Object, get, patch_by_name
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.release import Behaviour, Release
 
 PREFIX = "node.kubernetes.io/"
 NOT_READY, UNREACHABLE = f"{PREFIX}not-ready", f"{PREFIX}unreachable"
@@ -37,6 +38,23 @@ def change_taints(node: Object, now: float, add: Collection[Taint] = (), remove:
 
     if change(node) != (node["spec"].get("taints") or []):
         yield from patch_taints(node["metadata"]["name"], change)
+
+
+def swap_taints(release: Release, node: Object, now: float, add: Collection[Taint], remove: Collection[Taint]) -> Work:
+    """Replace some taints with others (SwapNodeControllerTaint)."""
+    if not release.has(Behaviour.TAINTS_ADDED_FIRST):
+        yield from change_taints(node, now, add, remove)
+        return
+
+    def renew(latest: Object) -> list[Object]:
+        """A taint that the node has already gets a new time."""
+        taints = {(taint["key"], taint["effect"]): taint for taint in latest["spec"].get("taints") or ()}
+        taints |= {(key, effect): {"key": key, "effect": effect, "timeAdded": timestamp(now)} for key, effect in add}
+        return [*taints.values()]
+
+    if add:
+        yield from patch_taints(node["metadata"]["name"], renew)
+    yield from change_taints(node, now, remove=[taint for taint in remove if has_taint(node, taint)])
 
 
 def patch_taints(name: str, change: Callable[[Object], list[Object]]) -> Work:

@@ -11,7 +11,7 @@ from functools import partial
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, sent
 from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, replace
 from kubeproof.impl.client.view import Key, View
-from kubeproof.impl.controllers.namespaces import created, is_active
+from kubeproof.impl.controllers.namespaces import created
 from kubeproof.impl.controllers.options import Options
 
 NAME = "kube-root-ca.crt"
@@ -35,7 +35,7 @@ def _reconcile(data: dict[str, str], view: View, _memory: None, key: Key, _now: 
     if found is None:
         if view.get(NAMESPACES, key):
             yield from created(CONFIG_MAPS.path(key.name), {"metadata": {"name": NAME, "annotations": DESCRIPTION}, "data": data})
-    elif is_active(view, key.name):
+    else:
         annotations = found["metadata"].get("annotations") or {}
         if found.get("data") != data or not DESCRIPTION.keys() <= annotations.keys():
             metadata = found["metadata"] | {"annotations": annotations | DESCRIPTION}

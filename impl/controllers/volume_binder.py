@@ -26,6 +26,7 @@ from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.volumes import best_match, fits, is_for
+from kubeproof.impl.release import Behaviour
 
 BY_CONTROLLER, COMPLETED = "pv.kubernetes.io/bound-by-controller", "pv.kubernetes.io/bind-completed"
 """The controller has chosen the other side; the claim names its volume."""
@@ -194,12 +195,12 @@ def _sync_volume(view: View, volume: Object) -> Work:
         return
     claim = yield from _claimant(view, reference)
     if claim is None:
-        yield from _release(volume)
+        yield from _release(view, volume)
     elif claim["spec"].get("volumeName") == volume["metadata"]["name"]:
         yield from _set_volume_phase(volume, "Bound")
     elif claim["spec"].get("volumeName"):
         if PROVISIONED_BY in _annotations(volume) and _policy(volume) == "Delete":
-            yield from _release(volume)
+            yield from _release(view, volume)
         else:
             yield from _set_volume_phase((yield from sent(replace(_path(volume), _unbound(volume)))), "Available")
 
@@ -213,12 +214,14 @@ def _claimant(view: View, reference: Object) -> Generator[Request, Response, Obj
     return found if found and found["metadata"]["uid"] == reference["uid"] else None
 
 
-def _release(volume: Object) -> Work:
+def _release(view: View, volume: Object) -> Work:
     """Keep the volume of a claim that is gone, for its data, or delete it. What cannot be deleted has failed."""
     if volume["status"].get("phase") not in ("Released", "Failed"):
         volume = yield from _set_volume_phase(volume, "Released")
     if _policy(volume) != "Delete" or is_deleted(volume) or PROVISIONED_BY in _annotations(volume):
         return  # whoever has provisioned a volume deletes it
+    if "csi" in volume["spec"] and view.release.has(Behaviour.STATIC_VOLUMES_LEFT_TO_DRIVERS):
+        return
     if (volume["spec"].get("hostPath") or {}).get("path", "").startswith(DELETABLE):
         # The volume is read again, since it may have been bound anew (deleteVolumeOperation).
         latest = yield from sent_unless_gone(get(_path(volume)))
@@ -232,7 +235,7 @@ def _unbound(volume: Object) -> Object:
     """The volume without its claim. One that a user has reserved stays reserved."""
     annotations, spec = _annotations(volume), volume["spec"]
     if BY_CONTROLLER not in annotations:
-        reference = {name: each for name, each in spec["claimRef"].items() if name not in ("uid", "resourceVersion")}
+        reference = {name: each for name, each in spec["claimRef"].items() if name != "uid"}
         return volume | {"spec": spec | {"claimRef": reference}}
     left = {name: text for name, text in annotations.items() if name != BY_CONTROLLER}
     return volume | {

@@ -6,28 +6,41 @@ See kubernetes, pkg/controller/volume/pvcprotection and pvprotection.
 from __future__ import annotations
 
 from collections.abc import Generator, Hashable, Iterable
+from functools import cache
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, own_key, sent, sent_unless_gone
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Object, Resource, get, replace
-from kubeproof.impl.client.view import Key, View
+from kubeproof.impl.client.view import Index, Key, View
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
+from kubeproof.impl.release import Behaviour, Release
 
 CLAIM, VOLUME = "kubernetes.io/pvc-protection", "kubernetes.io/pv-protection"
 
 
-def by_claims(pod: Object) -> Iterable[Hashable]:
-    """Pods that have a node by the claims that they name. Their own ephemeral ones count until they have ended."""
-    metadata, spec = pod["metadata"], pod["spec"]
-    for volume in (spec.get("volumes") or ()) if spec.get("nodeName") else ():
-        if "persistentVolumeClaim" in volume:
-            yield Key(metadata["namespace"], volume["persistentVolumeClaim"]["claimName"])
-        elif "ephemeral" in volume and not has_ended(pod):
-            yield Key(metadata["namespace"], f"{metadata['name']}-{volume['name']}")
+@cache
+def _index_by_claims(release: Release) -> Index:
+    """Return the index of the pods that have a node, by the claims that they use."""
+    is_done = _is_shut_down if release.has(Behaviour.EPHEMERAL_CLAIMS_HELD) else has_ended
+
+    def list_claims(pod: Object) -> Iterable[Hashable]:
+        metadata, spec = pod["metadata"], pod["spec"]
+        for volume in (spec.get("volumes") or ()) if spec.get("nodeName") else ():
+            if "persistentVolumeClaim" in volume:
+                yield Key(metadata["namespace"], volume["persistentVolumeClaim"]["claimName"])
+            elif "ephemeral" in volume and not is_done(pod):
+                yield Key(metadata["namespace"], f"{metadata['name']}-{volume['name']}")
+
+    return list_claims
 
 
-def _claims(_view: View, change: Change) -> Iterable[Hashable]:
+def _is_shut_down(pod: Object) -> bool:
+    return is_deleted(pod) and pod["metadata"].get("deletionGracePeriodSeconds") == 0
+
+
+def _claims(view: View, change: Change) -> Iterable[Hashable]:
     """The claims that a pod does not use any more."""
+    by_claims = _index_by_claims(view.release)
     old, new = [{*by_claims(each)} if each else set() for each in (change.old, change.new)]
     return sorted(old - new, key=str)
 
@@ -42,6 +55,7 @@ def _protect_claim(view: View, _memory: None, key: Key, _now: float) -> Work:
 
 def _is_used(view: View, key: Key) -> Generator[Request, Response, bool]:
     """Whether a pod uses a claim. Only the API server knows that there is none."""
+    by_claims = _index_by_claims(view.release)
     if view.select(PODS, by_claims, key):
         return True
     pods = (yield from sent(get(PODS.path(key.namespace))))["items"]

@@ -218,6 +218,77 @@ def suspend_a_job(release):
     return "startTime" in cluster.list(JOBS)[0]["status"]
 
 
+@experiment(Behaviour.TAINTS_ADDED_FIRST, having=[2, 1], lacking=[1])
+def cordon_a_node_that_has_recovered(release):
+    cluster = Managed(release)
+    node = {"metadata": {"name": "a"}, "spec": {"unschedulable": True}}
+    cluster.write(requests.create(NODES.path(""), node))  # Admission taints it as not ready.
+    return [len(write.new["spec"]["taints"]) for write in cluster.writes if write.kind == "nodes" and write.old]
+
+
+def delete_a_namespace(release):
+    """Return the last part of the path, and the status, of each write with which the controllers remove a namespace."""
+    cluster = Cluster(release=release)
+    writes = []
+
+    def send(request):
+        response = cluster.send(request)
+        if request.method != "GET":
+            writes.append((request.path.rpartition("/")[2], response.code))
+        return response
+
+    cluster.send(requests.create(requests.NAMESPACES.path(""), {"metadata": {"name": "a"}}))
+    cluster.send(requests.delete_by_name(requests.NAMESPACES.path("", "a")))
+    deleters = [controller for controller in controllers() if controller.name == "namespace-controller"]
+    cluster.start("manager", lambda _, notify: ControllerManager(deleters, send, notify, release=release))
+    cluster.run_for(6)
+    return writes
+
+
+@experiment(Behaviour.EMPTY_COLLECTIONS_DELETED, having=True, lacking=False)
+def empty_a_namespace_without_pods(release):
+    return ("pods", 200) in delete_a_namespace(release)
+
+
+@experiment(Behaviour.STALE_NAMESPACES_FINALIZED, having=[409, 200], lacking=[200])
+def finalize_a_namespace(release):
+    return [code for name, code in delete_a_namespace(release) if name == "finalize"]
+
+
+@experiment(Behaviour.UNKNOWN_KINDS_UNCOUNTED, having={"count/pods"}, lacking={"count/pods", "count/foos.example.com"})
+def limit_an_unknown_kind(release):
+    cluster = Managed(release)
+    cluster.create(requests.RESOURCE_QUOTAS, spec={"hard": {"count/pods": "1", "count/foos.example.com": "1"}})
+    return {*cluster.list(requests.RESOURCE_QUOTAS)[0]["status"]["used"]}
+
+
+@experiment(Behaviour.STATIC_VOLUMES_LEFT_TO_DRIVERS, having="Released", lacking="Failed")
+def release_a_static_volume(release):
+    cluster = Managed(release)
+    spec = {
+        "accessModes": ["ReadWriteOnce"],
+        "capacity": {"storage": "1Gi"},
+        "claimRef": {"namespace": "default", "name": "gone", "uid": "1"},
+        "csi": {"driver": "disks.example.com", "volumeHandle": "1"},
+        "persistentVolumeReclaimPolicy": "Delete",
+    }
+    cluster.write(requests.create(requests.PERSISTENT_VOLUMES.path(""), {"metadata": {"name": "a"}, "spec": spec}))
+    return cluster.writes[-1].new["status"]["phase"]
+
+
+@experiment(Behaviour.EPHEMERAL_CLAIMS_HELD, having=1, lacking=0)
+def delete_the_ephemeral_claim_of_an_ended_pod(release):
+    cluster = Managed(release)
+    claims = requests.PERSISTENT_VOLUME_CLAIMS
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    volume = {"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}
+    cluster.create(PODS, spec=CONTAINERS | {"nodeName": "a", "volumes": [volume]})
+    cluster.create(claims, metadata={"name": "web-data"}, spec=spec)
+    cluster.patch(PODS, "web/status", status={"phase": "Succeeded"})
+    cluster.write(requests.delete_by_name(claims.path("default", "web-data")))
+    return len(cluster.list(claims))
+
+
 def update_stateful_set(release, ready, **limits):
     """Return the stored limit, and the pods that an update replaces before any new one is ready."""
     cluster = Managed(release)

@@ -81,6 +81,10 @@ class Snapshot:
         """The objects of a namespace, or those that have none."""
         return self.objects.get(resource, {}).get(namespace, {}).values()
 
+    def list_everywhere(self, resource: str) -> list[ObjectInfo]:
+        """Return the objects of all namespaces."""
+        return [info for infos in self.objects.get(resource, {}).values() for info in infos.values()]
+
     def with_node(self, node: NodeInfo) -> Snapshot:
         """With a new node at the end, or a changed one in its place."""
         old = self.nodes.get(node.name)

@@ -129,7 +129,7 @@ def volume_limit(capacity: ObjectInfo) -> int:
 
 @remembered
 def _capacities(snapshot: Snapshot) -> list[ObjectInfo]:
-    return [info for infos in snapshot.objects.get("csistoragecapacities", {}).values() for info in infos.values()]
+    return snapshot.list_everywhere("csistoragecapacities")
 
 
 @remembered

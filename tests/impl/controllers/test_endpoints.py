@@ -57,6 +57,9 @@ def test_mirroring(selector: dict[str, str] | None) -> None:
         ("192.0.2.2", False),
     ]
     assert len(slices["IPv6"]) == 1
+    world.patch(f"{ENDPOINTS}/web", {"metadata": {"annotations": {"a": "b"}}})
+    world.settle()
+    assert [each["metadata"]["annotations"] for each in world.get(SLICES)["items"]] == [{"a": "b"}] * 2
     world.do("DELETE", f"{ENDPOINTS}/web")
     assert not world.get(SLICES)["items"]
 
