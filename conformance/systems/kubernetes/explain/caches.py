@@ -137,7 +137,9 @@ class Cache(View):
         if index is by_owner or resource == DEFINITIONS or (index is by_controller and isinstance(value, tuple)):
             return
         store = self.store
-        namespace = self._namespace if index in (by_controller, by_label, by_namespace) else ""
+        namespace = self._namespace if index in (by_controller, by_label) else ""
+        if index is by_namespace:
+            namespace = str(value)
         if not store.has_start(value if index is by_controller else namespace):
             self.note_lack(f"the logs lack the {resource.plural} from before their start")
         elif resource in ESSENTIAL and not store.has_any(resource):

@@ -49,6 +49,8 @@ def compare_write(call: Call, wanted: Any, store: Store, ignored: frozenset[str]
     logged = call.body
     if logged == wanted or (logged is None and call.method == "DELETE"):
         return
+    if logged is None:
+        logged = wanted | {"metadata": wanted["metadata"] | {"name": call.key.name}}
     if call.method != "PATCH":
         logged = _select_effective(call, logged)
         wanted = _select_effective(call, wanted)

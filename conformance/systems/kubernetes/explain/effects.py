@@ -16,7 +16,7 @@ from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.schema import type_of
 from kubeproof.impl.client.requests import JOBS, PODS, REPLICATION_CONTROLLERS, Object
-from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.client.times import seconds, timestamp
 
 PARTS = ("Scale", "PartialObjectMetadata")
 """The kinds of the responses that have a part of their object."""
@@ -102,6 +102,8 @@ def _mark_deleted(old: Object, call: Call) -> Object:
         metadata["deletionTimestamp"] = timestamp(call.began + grace_s)
         if "generation" in metadata:
             metadata["generation"] += 1
+    elif (shortening_s := metadata.get("deletionGracePeriodSeconds", 0) - grace_s) > 0:
+        metadata["deletionTimestamp"] = timestamp(seconds(metadata["deletionTimestamp"]) - shortening_s)
     metadata["deletionGracePeriodSeconds"] = min(grace_s, metadata.get("deletionGracePeriodSeconds", grace_s))
     default_policy = "Orphan" if call.resource in (JOBS, REPLICATION_CONTROLLERS) else ""
     finalizer = FINALIZERS.get(options.get("propagationPolicy", default_policy))

@@ -69,13 +69,13 @@ class Explainer:
 
     def _find_keys(self, call: Call) -> list[Hashable]:
         try:
-            return [] if _lacks_body(call) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
+            return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
         except MALFORMED:
             return []
 
     def _explain(self, call: Call) -> Finding | None:
         settings = self._store.settings
-        if _lacks_body(call):
+        if _lacks_body(call, self._subject):
             return self._report(Status.UNDECIDED, call, Miss(), f"the logs lack the bodies of writes of {call.resource.plural}")
         lack = self._find_lack(call)
         is_idle = changes_nothing(call, self._store)
@@ -169,7 +169,9 @@ class Explainer:
         )
 
 
-def _lacks_body(call: Call) -> bool:
+def _lacks_body(call: Call, subject: Subject) -> bool:
+    if subject.creates_opaquely and call.method == "POST":
+        return call.body is None and not call.key.name
     return call.body is None and call.method != "DELETE"
 
 

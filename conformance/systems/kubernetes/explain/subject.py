@@ -71,3 +71,5 @@ class Subject(NamedTuple):
     """Whether all writes of a sync are in one namespace, so that namespaces can be explained separately."""
     has_stages: bool = False
     """Whether its variants are stages of one real sync, which share the version of the owner."""
+    creates_opaquely: bool = False
+    """Whether the content of its new objects comes from outside the cluster. A creation can then be checked without its body."""

@@ -191,7 +191,7 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
             return [uncertain, replace(version, began=call.ended + UNNAMED_S, ended=call.ended + UNNAMED_S)]
         return [uncertain]
     if _removes(call):
-        if old and call.resource == PODS and "deletionTimestamp" not in old["metadata"]:
+        if old and call.resource == PODS and old["metadata"].get("deletionGracePeriodSeconds") != 0:
             return _remove_pod(version, apply_call(old, call))
         return [version]
     if is_whole:

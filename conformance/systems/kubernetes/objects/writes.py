@@ -11,7 +11,7 @@ import json
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, node_of
-from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.messages import Request, Response
 
 CREATES, BINDS, UPDATES, DELETES, REMOVES = "creates", "binds", "updates", "deletes", "removes"
 """The kinds of change. DELETES sets the deletion timestamp, or removes the object immediately. REMOVES removes an object that
@@ -85,6 +85,17 @@ class Write(NamedTuple):
     def body(self) -> Any:
         """The body of the request."""
         return json.loads(self.request.body or "{}")
+
+
+class Served(NamedTuple):
+    """A write request with the response that its sender got. It has caused so many `changes`, each of which is a Write."""
+
+    actor: str
+    process: str
+    request: Request
+    response: Response
+    time: float
+    changes: int
 
 
 def identify_actor(user_agent: str, user: str = "") -> str:

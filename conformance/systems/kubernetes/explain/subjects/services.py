@@ -13,6 +13,7 @@ from kubeproof.impl.client.requests import NODES, PODS, Object
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
+from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
@@ -65,5 +66,11 @@ OF_SERVICES = (
         lambda attempt: attempt.reconcile(ENDPOINTS_OF_SERVICES),
         digests={PODS: _digest_endpoint},
         watcher=ENDPOINTS_OF_SERVICES,
+    ),
+    Subject(
+        ENDPOINT_SLICE_MIRRORING.name,
+        lambda attempt: attempt.reconcile(ENDPOINT_SLICE_MIRRORING),
+        _find_service_keys,
+        watcher=ENDPOINT_SLICE_MIRRORING,
     ),
 )

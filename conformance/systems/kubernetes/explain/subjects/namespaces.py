@@ -1,0 +1,130 @@
+"""Explains the writes of the controllers that furnish, limit and empty namespaces, and of the one that aggregates roles."""
+
+from __future__ import annotations
+
+from base64 import b64decode
+from collections.abc import Hashable, Iterable
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
+from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import FORWARD, intercept
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.requests import (
+    ENDPOINTS,
+    LEASES,
+    NAMESPACES,
+    PODS,
+    RESOURCE_QUOTAS,
+    SERVICE_ACCOUNTS,
+    Object,
+    Resource,
+)
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.controllers import DEFAULT
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.kinds import STORED, custom_kinds
+from kubeproof.impl.controllers.namespace import namespace
+from kubeproof.impl.controllers.pods import has_ended
+from kubeproof.impl.controllers.resource_quota import resource_quota
+from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
+from kubeproof.impl.controllers.root_certificates import root_certificates
+from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
+from kubeproof.impl.controllers.tokens import NAME, Token, tokens
+
+NAMESPACE = namespace(AS_RELEASED)
+QUOTA = resource_quota(DEFAULT)
+COUNTS = frozenset(f"count/{kind.name}" for kind in STORED if kind.resource != LEASES)
+"""The counts that follow from the calls. These have no Leases, and a custom kind counts only once it has been discovered."""
+
+
+def _find_namespace(call: Call, _store: Store) -> Iterable[Hashable]:
+    return [Key("", call.key.namespace or call.key.name)]
+
+
+def _start_deleter(attempt: Attempt) -> Steps:
+    """Run a pass up to one logged write. The release empties the collections in the order of a map, so each stands alone."""
+    call = attempt.calls[0]
+    view = attempt.view
+    resources = [call.resource]
+    if call.resource == NAMESPACES:
+        resources = [kind.resource for kind in (*STORED, *custom_kinds(view)) if kind.is_namespaced]
+        resources.remove(ENDPOINTS)  # The API server deletes them with their Service, without a request.
+    elif call.key.name and call.resource not in [kind.resource for kind in STORED]:
+        view.note_lack("the reference expects deletecollection of every resource")
+
+    def respond(request: Request) -> object:
+        if request.method != "GET":
+            is_other_collection = request.method == "DELETE" and request.path != call.path
+            return Response(200, {}) if is_other_collection else FORWARD
+        if "/namespaces/" not in request.path:
+            return _discover(request.path, resources)
+        return FORWARD
+
+    return intercept(attempt.reconcile(NAMESPACE, attempt.now), respond)
+
+
+def _discover(path: str, resources: Iterable[Resource]) -> Response:
+    """Respond to discovery as an API server with these resources does."""
+    if path == "/apis":
+        versions = dict.fromkeys(resource.group_version.partition("/apis/")[2] for resource in resources)
+        return Response(200, {"groups": [{"preferredVersion": {"groupVersion": version}} for version in versions if version]})
+    names = [resource.plural for resource in resources if resource.group_version == path]
+    return Response(200, {"resources": [{"name": name, "namespaced": True, "verbs": ["list", "delete"]} for name in names]})
+
+
+def _state_deleter_doubt(call: Call) -> str:
+    return "the conditions depend on discovery and on failed reads" if call.subresource == "status" else ""
+
+
+def _start_quota(attempt: Attempt) -> Steps:
+    for name in at(attempt.view.get(RESOURCE_QUOTAS, attempt.key), "spec", "hard") or ():
+        if name.startswith("count/") and name not in COUNTS:
+            attempt.view.note_lack(f"the logs do not show what the controller has cached for {name}")
+    return attempt.reconcile(QUOTA)
+
+
+def _digest_usage(pod: Object) -> object:
+    sizes = [status["resources"] for status in items(pod, "status", "containerStatuses") if status.get("resources")]
+    return pod["spec"] | {"nodeName": ""}, sizes, has_ended(pod), pod["metadata"].get("deletionTimestamp")
+
+
+def _start_publisher(attempt: Attempt) -> Steps:
+    """The certificates are a file of the controller manager, so they are taken from the write."""
+    root_ca = at(attempt.calls[0].body, "data", "ca.crt") or ""
+    return attempt.reconcile(root_certificates(DEFAULT._replace(root_ca=root_ca)))
+
+
+def _start_tokens(attempt: Attempt) -> Steps:
+    """The release signs a token itself, where the reference requests one. So that request gets the logged token."""
+    data = at(attempt.calls[0].body, "data") or {}
+    options = DEFAULT._replace(root_ca=b64decode(data.get("ca.crt") or "").decode())
+    issued = Response(201, {"status": {"token": b64decode(data.get("token") or "").decode()}})
+    steps = attempt.reconcile(tokens(options, AS_RELEASED))
+    return intercept(steps, lambda request: issued if request.method == "POST" else FORWARD)
+
+
+def _find_tokens(call: Call, store: Store) -> Iterable[Hashable]:
+    values = [version.value for version in store.list_versions(call.resource, call.key)]
+    if call.resource == SERVICE_ACCOUNTS:
+        names = {secret["name"] for value in values for secret in at(value, "secrets") or ()}
+        return [Token(Key(call.key.namespace, name), call.key.name) for name in sorted(names)]
+    accounts = {at(value, "metadata", "annotations", NAME) for value in values} - {None}
+    return [Token(call.key, account) for account in sorted(accounts) or [""]]
+
+
+OF_NAMESPACES = (
+    Subject(NAMESPACE.name, _start_deleter, _find_namespace, doubt=_state_deleter_doubt),
+    Subject(SERVICE_ACCOUNT.name, lambda attempt: attempt.reconcile(SERVICE_ACCOUNT), _find_namespace),
+    Subject(
+        "root-ca-cert-publisher",
+        _start_publisher,
+        _find_namespace,
+        ignored=frozenset({"kubernetes.io/description"}),
+        creates_opaquely=True,
+    ),
+    Subject("tokens-controller", _start_tokens, _find_tokens, claims=lambda call: not call.subresource),
+    Subject(QUOTA.name, _start_quota, digests={PODS: _digest_usage}),
+    Subject(ROLE_AGGREGATION.name, lambda attempt: attempt.reconcile(ROLE_AGGREGATION), watcher=ROLE_AGGREGATION),
+)

@@ -1,0 +1,198 @@
+"""The snapshots of the cluster on which kube-scheduler may have made a decision, for scheduler.py.
+
+The scheduler's cache is behind the API server, like any other, and the engine searches for that lag. But it is also ahead: a pod
+is *assumed* on its node from the decision on, and its binding may be logged after later decisions. So one view gives several
+snapshots. Each reads as little as the decision needs, since whatever is read costs time and must be complete in the log.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import chain, combinations, islice
+from typing import NamedTuple
+from weakref import WeakKeyDictionary
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt
+from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import PreferringView
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PODS, Object
+from kubeproof.impl.client.view import Key, View, by_namespace, by_node
+from kubeproof.impl.controllers.kinds import STORED
+from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo, Snapshot
+from kubeproof.impl.scheduler.plugins.claims import SELECTED_NODE, all_claim_names
+
+RESOURCES = {kind.resource.plural: kind.resource for kind in STORED}
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+SUBSETS_MAX = 32
+"""So many sets of assumed pods are tried for one view."""
+ASSUMED_S = 30
+"""A pod without claims is assumed for at most this time before its binding arrives."""
+
+
+class Assumption(NamedTuple):
+    """A pod that may be assumed on a node. `time` is that of the request which shows the decision."""
+
+    time: float
+    pod: tuple[str, str]
+    node: str
+
+
+class Decisions:
+    """The requests in a recording that show a choice of a node. A rejected one has taken room, too, until its response."""
+
+    def __init__(self, store: Store) -> None:
+        self.bindings: dict[tuple[str, str], list[Call]] = {}
+        """By the pod."""
+        self.reservations: dict[tuple[str, str], list[Call]] = {}
+        """The writes of claims and volumes, by the claim."""
+        for call in store.calls:
+            if call.subresource == "binding":
+                self.bindings.setdefault(call.key, []).append(call)
+            elif call.sender == SCHEDULER and call.method == "PUT":
+                self.reservations.setdefault(find_reserved_claim(call), []).append(call)
+        self._times = sorted(call.began for calls in self.bindings.values() for call in calls)
+
+    def count_bindings(self, since: float, until: float) -> int:
+        """Return how many bindings have arrived between two times."""
+        return bisect_left(self._times, until) - bisect_left(self._times, since)
+
+
+_DECISIONS: WeakKeyDictionary[Store, Decisions] = WeakKeyDictionary()
+
+
+def index_decisions(store: Store) -> Decisions:
+    """Return the decisions of a recording, which are collected once."""
+    if store not in _DECISIONS:
+        _DECISIONS[store] = Decisions(store)
+    return _DECISIONS[store]
+
+
+def find_reserved_claim(call: Call) -> Key:
+    """Return the claim that a call writes, or for which it reserves a volume."""
+    reference = at(call.body, "spec", "claimRef")
+    return Key(str(at(reference, "namespace")), str(at(reference, "name"))) if reference else call.key
+
+
+def digest_pod(pod: Object) -> object:
+    """Return what the scheduler reads of a pod. Most reports of a kubelet do not change it."""
+    info = PodInfo(pod)
+    if not info.node_name:
+        return pod
+    marks = [condition for condition in items(pod, "status", "conditions") if condition["type"] == "DisruptionTarget"]
+    sizes = [status.get("resources") for status in items(pod, "status", "containerStatuses") if status.get("resources")]
+    return info.uid, info.labels, info.spec, info.is_terminating, info.has_ended, info.status.get("startTime"), marks, sizes
+
+
+def digest_node(node: Object) -> object:
+    """Return what the scheduler's filters read of a node."""
+    status = node.get("status") or {}
+    return node["metadata"].get("labels"), node.get("spec"), status.get("allocatable"), status.get("declaredFeatures")
+
+
+def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[Snapshot]:
+    """Yield the snapshots for a decision about a pod, the likeliest first. With `node`, they need only tell if it fits there."""
+    view = attempt.view
+    if node and not _depends_on_domains(pod):
+        # Further pods cannot make room, so assumptions do not matter.
+        yield _read_neighbourhood(attempt, pod, node)
+        return
+    nodes = view.all(NODES)
+    pods = [PodInfo(value) for value in view.all(PODS)]
+    waiting = [other for other in pods if not other.node_name and other.key != pod.key]
+    assumptions = sorted(filter(None, [_find_assumption(attempt, other) for other in waiting]))
+    for assumed in _list_subsets(assumptions, node):
+        places = {assumption.pod: assumption.node for assumption in assumed}
+        yield _make_snapshot(attempt, nodes, [_assume(other, places.get(other.key)) for other in pods])
+
+
+def _depends_on_domains(pod: PodInfo) -> bool:
+    """Whether the pod has a requirement about the pods of other nodes."""
+    constraints = pod.spec.get("topologySpreadConstraints") or ()
+    if any(constraint["whenUnsatisfiable"] == "DoNotSchedule" for constraint in constraints):
+        return True
+    return any(at(pod.spec, "affinity", kind, REQUIRED) for kind in ("podAffinity", "podAntiAffinity"))
+
+
+def _read_neighbourhood(attempt: Attempt, pod: PodInfo, node: str) -> Snapshot:
+    """Return a snapshot of one node, and of the pods elsewhere that may repel a pod or hold its claims."""
+    view = attempt.view
+    values = [*view.select(PODS, by_node, node), *view.select(PODS, _index_repelling, pod.namespace)]
+    values += view.select(PODS, _index_repelling, "")
+    for claim in all_claim_names(pod):
+        values += view.select(PODS, index_by_claim, (pod.namespace, claim))
+    pods = {other.key: other for other in map(PodInfo, values) if other.node_name}
+    names = dict.fromkeys([node, *[other.node_name for other in pods.values()]])
+    nodes = [view.get(NODES, Key("", name)) for name in names]
+    return _make_snapshot(attempt, filter(None, nodes), pods.values())
+
+
+def _index_repelling(pod: Object) -> Iterable[Hashable]:
+    """Index pods with a required anti-affinity by their namespace, or by "" if it reaches into others."""
+    for term in at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED) or ():
+        yield "" if term.keys() & {"namespaces", "namespaceSelector"} else pod["metadata"]["namespace"]
+
+
+def index_by_claim(pod: Object) -> Iterable[Hashable]:
+    """Index pods by the keys of their claims."""
+    return [(pod["metadata"]["namespace"], name) for name in all_claim_names(PodInfo(pod))]
+
+
+def _find_assumption(attempt: Attempt, pod: PodInfo) -> Assumption | None:
+    """Return the node that the scheduler may have chosen for a pod which the view shows as waiting."""
+    claims = all_claim_names(pod)
+    for call in index_decisions(attempt.view.store).bindings.get(pod.key, ()):
+        is_near = bool(claims) or abs(call.began - attempt.now) < ASSUMED_S
+        if is_near and at(call.body, "metadata", "uid") in (None, pod.uid):
+            return Assumption(call.began, pod.key, at(call.body, "target", "name") or "")
+    for name in claims:
+        claim = attempt.view.store.find_value(PERSISTENT_VOLUME_CLAIMS, Key(pod.namespace, name), attempt.now + ASSUMED_S)
+        if node := at(claim, "metadata", "annotations", SELECTED_NODE):
+            return Assumption(attempt.now, pod.key, node)
+    return None
+
+
+def _list_subsets(assumptions: Sequence[Assumption], node: str) -> Iterable[tuple[Assumption, ...]]:
+    """Return the sets of pods that may be assumed together. Bindings are concurrent, but mostly arrive in order."""
+    elsewhere = tuple(assumption for assumption in assumptions if assumption.node != node)
+    sizes = range(1, len(assumptions))
+    prefixes = (tuple(assumptions[:size]) for size in sizes)
+    others = (subset for size in sizes for subset in combinations(assumptions, size))
+    return dict.fromkeys(islice(chain([(), tuple(assumptions), elsewhere], prefixes, others), SUBSETS_MAX))
+
+
+def _assume(pod: PodInfo, node: str | None) -> PodInfo:
+    return PodInfo({**pod.object, "spec": {**pod.spec, "nodeName": node}}) if node else pod
+
+
+def _make_snapshot(attempt: Attempt, nodes: Iterable[Object], pods: Iterable[PodInfo]) -> Snapshot:
+    def rank(pod: PodInfo) -> int:
+        """Of equal pods, preemption takes the last started one, or the first other one. Let that be the written pod."""
+        if pod.key != attempt.key:
+            return 0
+        return 1 if pod.status.get("startTime") else -1
+
+    placed = Snapshot.of([ObjectInfo(node) for node in nodes], sorted(pods, key=rank))
+    written = [call.key for call in attempt.calls if call.method == "PUT"]
+    return _LazySnapshot(placed, PreferringView(attempt.view, written))
+
+
+class _LazySnapshot(Snapshot):
+    """A snapshot that reads objects other than nodes and pods only when a plugin asks for them."""
+
+    def __init__(self, placed: Snapshot, view: View) -> None:
+        super().__init__(placed.nodes, placed.nominated)
+        self._view = view
+
+    def get(self, resource: str, name: str, namespace: str = "") -> ObjectInfo | None:
+        value = self._view.get(RESOURCES[resource], Key(namespace, name))
+        return ObjectInfo(value) if value else None
+
+    def all(self, resource: str, namespace: str = "") -> Iterable[ObjectInfo]:
+        return [ObjectInfo(value) for value in self._view.select(RESOURCES[resource], by_namespace, namespace)]
+
+    def list_everywhere(self, resource: str) -> list[ObjectInfo]:
+        return [ObjectInfo(value) for value in self._view.all(RESOURCES[resource])]

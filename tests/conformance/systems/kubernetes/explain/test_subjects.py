@@ -1,0 +1,84 @@
+"""Each controller of the reference has a subject, which explains its writes in the scripts and flags changed ones."""
+
+from copy import deepcopy
+from dataclasses import replace
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Status
+from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.impl.cloud import Cloud, cloud_controllers
+from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
+from kubeproof.impl.controllers import Options, all_controllers
+from kubeproof.impl.release import SUPPORTED
+from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_script
+
+SCRIPTS = {
+    "attachdetach-controller": "disks stranded-disks",
+    "cloud-node-controller": "instances joining-instances",
+    "clusterrole-aggregation-controller": "accounts",
+    "cronjob-controller": "cron-job late-cron-job",
+    "endpointslicemirroring-controller": "woken-endpoints endpoints",
+    "ephemeral-volume-controller": "storage woken-namespaces",
+    "horizontal-pod-autoscaler": "autoscaling autoscaling-policies autoscaling-by-pods autoscaling-walk",
+    "kube-scheduler": "storage resources selection ports affinity spread nomination preemption profiles churn-of-priorities",
+    "namespace-controller": "lingering-namespace namespaces",
+    "node-ipam-controller": "ranges",
+    "node-lifecycle-controller": "silent-nodes zones condition-walk reporting-nodes outage",
+    "persistent-volume-binder": "reclaiming two-claims volume-walk namesake-claims",
+    "pv-protection-controller": "provisioning volume-walk",
+    "pvc-protection-controller": "provisioning volume-walk",
+    "resourcequota-controller": "recounted-quota quotas",
+    "root-ca-cert-publisher": "woken-namespaces namespaces",
+    "route-controller": "routes refused-routes",
+    "service-account-controller": "woken-namespaces namespaces",
+    "service-controller": "balancers refused-balancers",
+    "tokens-controller": "accounts",
+}
+"""The scripts in which a controller writes, the cheapest first."""
+
+
+def explain(controller, calls):
+    return explain_writes(
+        calls, COMPLETE, [subject for subject in SUBJECTS if subject.name in (controller, "taint-eviction-controller")]
+    )
+
+
+def test_each_controller_of_the_reference_has_a_subject():
+    options = Options(allocate_node_cidrs=True, cluster_cidr="10.0.0.0/16")
+    controllers = (*all_controllers(options), *cloud_controllers(Cloud(), options))
+    # The attacher is a part of a storage driver, not of Kubernetes.
+    senders = {SCHEDULER, *ACCOUNTS.values(), *[controller.name for controller in controllers]} - {"external-attacher"}
+    assert {subject.sender or subject.name for subject in SUBJECTS} == senders
+    assert {controller.flag_name for controller in controllers} - {""} <= {subject.name for subject in SUBJECTS}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("controller", SCRIPTS)
+def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
+    calls = record_script(SCRIPTS[controller].split()[0])
+    account = explain(controller, calls)
+    assert account.counts[controller, Status.EXPLAINED]
+    assert account.findings == []
+    senders = {subject.sender or controller for subject in SUBJECTS if subject.name == controller}
+    kinds = {
+        (call.method, call.resource, call.subresource): call for call in calls if call.sender in senders and call.is_accepted
+    }
+    for call in kinds.values():
+        if call.subresource == "token":
+            continue
+        body = deepcopy(call.body)
+        body.setdefault("status" if call.subresource == "status" else "spec", {})["planted"] = 1
+        changed = [replace(call, body=body) if other is call else other for other in calls]
+        assert call.place in [finding.place for finding in explain(controller, changed).findings], call.path
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [SUPPORTED[0], SUPPORTED[-1]])
+@pytest.mark.parametrize("controller", SCRIPTS)
+def test_all_scripts_of_a_controller_are_explained(controller, release):
+    for script in SCRIPTS[controller].split():
+        account = explain(controller, record_script(script, release))
+        assert account.counts[controller, Status.EXPLAINED], script
+        assert account.findings == [], script
