@@ -1,7 +1,8 @@
 """How fast the logs that people have are checked: ordinary logs, and audit logs in the envelopes of clouds.
 
 Wanted on one core: 200,000 ordinary lines a second, exports at half the rate of a plain audit log, and under 500 MB of memory
-for an export of 5 GB. The argument is the size in GB of the export whose memory is measured.
+for an export of 5 GB. The argument is the size in GB of the export whose memory is measured, or `terms` to measure only
+that the time grows linearly with the number of etcd's terms.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from kubeproof.conformance.run.verdict import Verdict
 
 LINES, EVENTS = 1_000_000, 50_000
 BYTES_OF_A_RECORD = 1400
+TERMS = (2_000, 4_000, 50_000, 200_000)
 
 
 def etcd_log() -> Iterator[bytes]:
@@ -76,6 +78,25 @@ EXPORTS: dict[str, Callable[[Iterator[bytes]], Iterable[bytes]]] = {
 }
 
 
+def generate_terms(count: int) -> Iterator[str]:
+    """Yield the log of a member that loses one election after the other."""
+    for term in range(2, count + 2):
+        stamp = (BEGIN + timedelta(seconds=term)).isoformat()
+        for message in ("4e601e695e7c1313 became candidate", "raft.node: 4e601e695e7c1313 elected leader 48f4c0ad5caede1c"):
+            yield json.dumps({"level": "info", "ts": stamp, "msg": f"{message} at term {term}"}) + "\n"
+
+
+def measure_terms() -> None:
+    """Print the time for ever more terms."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder) / "log"
+        for count in TERMS:
+            path.write_text("".join(generate_terms(count)))
+            begun = time.process_time()
+            assert check_file(str(path), None, Limits()).verdict is Verdict.HOLDS
+            print(f"{count:,} terms: {time.process_time() - begun:.2f} s")
+
+
 def main() -> None:
     """Measure the memory, then each kind of file."""
     gigabytes = float(sys.argv[1]) if sys.argv[1:] else 5.0
@@ -103,4 +124,6 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    if sys.argv[1:] != ["terms"]:
+        main()
+    measure_terms()

@@ -178,6 +178,8 @@ class Report:
     memory_limit: float | None = None
     required: tuple[str, ...] = ()
     is_single: bool = False
+    complete: Callable[[Result], Result] = lambda result: result
+    """Adds to each result what only this command shows."""
 
     def check_all(
         self,
@@ -210,7 +212,7 @@ class Report:
 
     def print(self, result: Result, lines: ResultFormatter = format_result) -> Result:
         """Print a result, and return it as printed."""
-        result = self.apply_requirements(result)
+        result = self.complete(self.apply_requirements(result))
         print(json.dumps(result.as_json()) if self.as_json else "\n".join(lines(result)), flush=True)
         self.annotate(result)
         return result

@@ -34,11 +34,11 @@ def report(out: str, report: Report, **options: Any) -> int:
       kubeproof report traces/*.ndjson --out traces.html
     """
     from kubeproof.conformance.report import require_extra, write_report
-    from kubeproof.conformance.report.time_axis import format_incident_report
+    from kubeproof.conformance.report.time_axis import complete_incident, format_incident_report
 
     require_extra()
     with write_atomically(out) as file:
-        report = replace(report, files=(*report.files, (write_report, file)))
+        report = replace(report, files=(*report.files, (write_report, file)), complete=complete_incident)
         code = check_paths(format_incident_report, report=report, **options)
     click.echo(f"{out}: open it in a browser", err=report.as_json)
     return code

@@ -34,7 +34,7 @@ from kubeproof.conformance.report.history import FACTS, History, read_facts, rea
 from kubeproof.conformance.report.results import format_title, get_field_label, sort_evidence_by_time
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.store import format_needs
-from kubeproof.conformance.report.time_axis import build_time_axis, format_legend
+from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.report.timing import format_failures
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -97,7 +97,7 @@ class Proofs(NamedTuple):
 def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the page."""
     proofs = [result for result in results if _is_listed_proof(result)]
-    others = [result for result in results if not _is_listed_proof(result)]
+    others = [complete_incident(result) for result in results if not _is_listed_proof(result)]
     others.sort(key=lambda result: ORDER.index(result.verdict))
     page = _load_template().render(results=results, sections=[*map(_build_section, others)], proofs=_index_proofs(proofs))
     file.write(page.encode("utf-8", "replace"))

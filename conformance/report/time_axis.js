@@ -10,6 +10,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
     return [from - margin, to + margin];
   };
   const stamp = (time) => new Date(time * 1000).toISOString();
+  const describe = (item) => (item.what.includes(item.error ?? "") ? item.what : `${item.what}: "${item.error}"`);
   let shown = around(items), chosen = null;
 
   const bar = make(root, "div", "bar"), chart = make(root, "div", "chart"), opened = make(root, "div", "opened");
@@ -23,7 +24,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
 
   const story = make(root, "ol", "sentences");
   for (const sentence of sentences) {
-    const button = make(make(story, "li"), "button", sentence.kind, `${stamp(sentence.time).slice(11, 19)} ${sentence.what}`);
+    const button = make(make(story, "li"), "button", sentence.kind, `${stamp(sentence.time).slice(11, 19)} ${describe(sentence)}`);
     button.onclick = () => open(sentence);
   }
 
@@ -31,8 +32,14 @@ for (const root of document.querySelectorAll(".time-axis")) {
     chosen = item;
     if (end(item) < shown[0] || begin(item) > shown[1]) shown = zoom(1);
     opened.replaceChildren();
-    make(opened, "b", "", `${stamp(begin(item)).slice(11, 23)} ${item.what}`);
+    make(opened, "b", "", `${stamp(begin(item)).slice(11, 23)} ${describe(item)}`);
     make(opened, "div", "hint", `${item.file}:${item.line}`);
+    // A band has the line of the mark with which it starts.
+    const diff = item.diff ?? items.find((each) => each.diff && each.file === item.file && each.line === item.line)?.diff;
+    if (diff) {
+      const block = make(opened, "pre", "diff");
+      for (const line of diff) make(block, "div", { "+": "added", "-": "removed" }[line[0]] ?? "hint", line);
+    }
     if (texts[item.file]?.[item.line]) make(opened, "pre", "", texts[item.file][item.line]);
     draw();
   }
@@ -95,6 +102,6 @@ for (const root of document.querySelectorAll(".time-axis")) {
   }
   new ResizeObserver(fitLabels).observe(chart);
 
-  const wrong = sentences.find((each) => each.kind === "wrong");
+  const wrong = sentences.find((each) => each.kind === "wrong") ?? sentences.find((each) => each.kind === "doubt");
   wrong ? open(wrong) : draw();
 }

@@ -1,79 +1,98 @@
 """Presents the timeline of an incident for `kubeproof report`: as sentences in the terminal, and as data for time_axis.js.
 
 The checker of a control plane's logs puts that timeline into its result: a lane for each component, with bands for periods such
-as a leadership, and marks for events such as a crash. This module adds a mark for each violation, and reads the cited log lines
-again, so that a click on the page can show the original text.
+as a leadership, and marks for events such as a crash. This module has the writes added that the result cites, and the opening
+sentences. It reads ordinary lines again, so that a click on the page can show the original text.
 """
 
 from __future__ import annotations
 
 import os
-import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
+from msgspec import structs
 
-from kubeproof.conformance.report.fields import get_incident, get_violations
-from kubeproof.conformance.report.results import format_check_result, make_printable
-from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
-from kubeproof.conformance.run.details.evidence import PropertyViolation
+from kubeproof.conformance.report.fields import get_incident
+from kubeproof.conformance.report.results import INDENT, format_check_result, make_printable
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 
 LONGEST_TEXT = 4000
 """So many characters of a line are put into a page."""
-VIOLATIONS = "violations"
-"""The lane of the violations that are not about one component."""
-_RED = ("wrong", "unfenced")
+MAX_DIFF_LINES = 12
+"""A longer diff is only on the page."""
 _LEGEND = {
     ("bands", "leader"): "Orange bands are leaders.",
     ("bands", "former"): "Violet bands are stale leaders: replaced without knowing it.",
     ("bands", "gap"): "Red lines are times without a leader.",
     ("marks", "wrong"): "Red marks are violations.",
+    ("marks", "doubt"): "Red rings may be violations.",
     ("marks", "leader"): "Blue marks are changes of the leader.",
     ("marks", "fault"): "Squares are faults.",
     ("marks", "hint"): "Yellow marks are hints at the cause.",
     ("marks", "drawn"): "Grey marks are other events.",
 }
-_TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"stageTimestamp", b"t1", b"t", b"timestamp")]
-"""The time of an audit event, of a client's request, of a watch event, and of an entry of Google. Exports escape the quotes."""
+
+
+def complete_incident(result: Result) -> Result:
+    """Return a result whose incident has the cited writes and a summary. This reads the logs again, unless it has them."""
+    incident = get_incident(result)
+    if incident is None or incident.summary:
+        return result
+    incident = add_requests(incident, [*_cite_lines(result.get_details(CheckDetails))])
+    incident.summary = summarize_incident(incident, result.message if result.verdict is Verdict.VIOLATED else "")
+    return replace(result, details=structs.replace(result.details, incident=incident))
 
 
 def format_incident_report(result: Result, *, all_violations: bool = False) -> list[str]:
-    """Return the lines of a result, and below them the main events of the incident with their times."""
-    incident = _complete_incident(result)
+    """Return the summary of an incident, the lines of its result, and its main events with their times."""
+    result = complete_incident(result)
+    incident = get_incident(result)
     lines = format_check_result(result, all_violations=all_violations)
-    if incident is None or not incident.sentences:
+    if incident is None:
+        return lines
+    lines = [*map(make_printable, incident.summary), "", *lines]
+    if not incident.sentences:
         return lines
     times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]
     form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
-    story = [f"{time:{form}} {make_printable(mark.what)}" for time, mark in zip(times, incident.sentences, strict=True)]
+    story = []
+    for time, mark in zip(times, incident.sentences, strict=True):
+        story.append(f"{time:{form}} {mark.describe()}")
+        if mark.severity >= Severity.DOUBT and len(mark.diff) <= MAX_DIFF_LINES:
+            story += [INDENT + line for line in mark.diff]
     if incident.omitted:
         story.append(f"{incident.omitted:,} more are on the page")
-    return [*lines, "", *story, ""]
+    return [*lines, "", *map(make_printable, story), ""]
 
 
 def build_time_axis(result: Result) -> Mapping[str, Any] | None:
-    """Return the incident as JSON for time_axis.js, with the `texts` of its log lines by file and line."""
-    incident = _complete_incident(result)
-    if incident is None:
+    """Return the incident as JSON for time_axis.js, with the `texts` of the log lines that have no diff, by file and line."""
+    incident = get_incident(complete_incident(result))
+    if incident is None or not any(lane.bands or lane.marks for lane in incident.lanes):
         return None
+    with_diff = {(mark.file, mark.line) for lane in incident.lanes for mark in lane.marks if mark.diff}
     wanted: dict[str, set[int]] = defaultdict(set)
     for lane in incident.lanes:
         for item in lane.bands + lane.marks:
-            wanted[item.file].add(item.line)
-    if not wanted:
-        return None
+            if (item.file, item.line) not in with_diff:
+                wanted[item.file].add(item.line)
     return {**msgspec.to_builtins(incident), "texts": {path: _read_texts(path, lines) for path, lines in wanted.items()}}
 
 
 def format_legend(result: Result) -> str:
     """Explain the kinds of bands and marks that the time axis has."""
-    incident = _complete_incident(result)
+    incident = get_incident(result)
     if incident is None:
         return ""
     drawn = {("bands", band.kind) for lane in incident.lanes for band in lane.bands}
@@ -81,48 +100,17 @@ def format_legend(result: Result) -> str:
     return " ".join(text for kind, text in _LEGEND.items() if kind in drawn)
 
 
-def _complete_incident(result: Result) -> Incident | None:
-    """Return the incident, with a mark for each violation that it lacks, and a sentence for the first of each property."""
-    incident = get_incident(result)
-    if incident is None:
-        return None
-    lanes = {lane.name: lane for lane in incident.lanes}
-    marked = {(mark.file, mark.line) for lane in lanes.values() for mark in lane.marks if mark.kind in _RED}
-    marks = [*_mark_violations(get_violations(result), marked)]
-    if not marks:
-        return incident
-    lane = lanes.get(VIOLATIONS, TimelineLane(VIOLATIONS, [], []))
-    lanes[VIOLATIONS] = TimelineLane(VIOLATIONS, lane.bands, [*lane.marks, *(mark for _, mark in marks)])
-    first_by_property = dict(reversed(marks))
-    sentences = sorted([*incident.sentences, *first_by_property.values()], key=lambda mark: mark.time)
-    return Incident([*lanes.values()], sentences, incident.omitted)
-
-
-def _mark_violations(violations: Sequence[PropertyViolation], marked: set[tuple[str, int]]) -> Iterator[tuple[str, TimelineMark]]:
-    """Yield the property and a mark for each violation that is not `marked` yet.
-
-    The checker orders writes by resourceVersion and keeps few times, so these are read from the logs again.
-    """
-    wanted: dict[str, dict[int, PropertyViolation]] = defaultdict(dict)
-    for violation in violations:
-        for evidence in violation.evidence[:1]:
-            if evidence.file and evidence.line and (evidence.file, evidence.line) not in marked:
-                wanted[evidence.file].setdefault(evidence.line, violation)
-    for path, by_line in wanted.items():
-        for line, text in sorted(_read(path, set(by_line))):
-            if (time := _parse_time(text)) is not None:
-                name = by_line[line].property
-                message = by_line[line].message.removeprefix(f"line {line}: ")
-                yield name, TimelineMark(time, f"{name}: {message}", path, line, "wrong")
-
-
-def _parse_time(text: bytes) -> float | None:
-    """Return the time of a log line, or None if it has no time or several records."""
-    times: list[bytes] = next(filter(None, (pattern.findall(text) for pattern in _TIMES)), [])
-    with suppress(ValueError, OverflowError):
-        if len(times) == 1 and (time := datetime.fromisoformat(times[0].decode())).tzinfo:
-            return time.astimezone(UTC).timestamp()
-    return None
+def _cite_lines(details: CheckDetails) -> Iterator[Citation]:
+    """Yield the lines of all findings. The first line of a violation completes it, and the others have led to it."""
+    for violations, severity in ((details.violations, Severity.VIOLATION), (details.former_leaders, Severity.OUTAGE)):
+        for violation in violations or ():
+            for index, evidence in enumerate(violation.evidence):
+                place = (evidence.file or "", evidence.line or 0)
+                if index == 0:
+                    message = violation.message.removeprefix(f"line {evidence.line}: ")
+                    yield Citation(place, f"{violation.property}: {message}", severity, violation.property)
+                else:
+                    yield Citation(place, evidence.what, Severity.NONE)
 
 
 def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:

@@ -52,7 +52,7 @@ class TimelineBand(Struct):
     """The line in that log."""
 
 
-class TimelineMark(Struct):
+class TimelineMark(Struct, omit_defaults=True):
     """An event on the timeline of an incident."""
 
     time: float
@@ -64,11 +64,25 @@ class TimelineMark(Struct):
     line: int
     """The line in that log."""
     kind: str
-    """`wrong` for a violation, `unfenced` for a former leader's write, `leader`, `fault`, `hint`, or else `drawn`."""
+    """`wrong` (a violation), `doubt` (a possible one), `unfenced` (a stale write), `leader`, `fault`, `hint`, `drawn`."""
+    severity: int = 0
+    """How bad it is, from 0 for a normal event to 6 for a violation."""
+    subject: str = ""
+    """The Lease, cluster, workload or process that it affects."""
+    error: str = ""
+    """The error that the log states as its cause."""
+    depth: int = 0
+    """How much it explains of other events: 0 for nothing, 1 for a timeout, 2 for a symptom, 3 for a stop, 4 for a root cause."""
+    diff: list[str] = []
+    """In a report, the fields of a write, as the lines of a diff."""
+
+    def describe(self) -> str:
+        """Return what happened, with the quoted error."""
+        return self.what if self.error in self.what else f'{self.what}: "{self.error}"'
 
 
 class TimelineLane(Struct):
-    """The row of one component, cluster or Lease on the timeline of an incident."""
+    """The row of one process, cluster, Lease or workload on the timeline of an incident."""
 
     name: str
     """What the row is about."""
@@ -87,6 +101,10 @@ class Incident(Struct):
     """The most important events, in the order of time."""
     omitted: int = 0
     """The number of important events that did not fit into `sentences`."""
+    files: list[str] = []
+    """The audit logs and watches, from which a report reads the cited writes."""
+    summary: list[str] = []
+    """In a report, three sentences: what happened, to what, and the cause that the logs state."""
 
 
 class CheckDetails(RejectionDetails):

@@ -13,8 +13,9 @@ from kubeproof.conformance.run.format import TraceVerdicts
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
-from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, errors, faults, leases, terms
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
@@ -38,6 +39,7 @@ NEEDS = {
 }
 """For each Raft property, the reason that is given if it could not be checked."""
 NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
+NO_LEADERS = "the logs have no election and no holder of a Lease"
 
 
 def add_ordinary_logs(
@@ -48,17 +50,18 @@ def add_ordinary_logs(
     timeline: Timeline,
 ) -> TraceVerdicts:
     """Return the verdicts on all logs, and draw the ordinary ones on the timeline."""
-    logs = components.finish(max((clock.latest for clock in checker.history.clocks.all), default=0.0) or None)
+    all_logs = components.finish(max((clock.latest for clock in checker.history.clocks.all), default=0.0) or None)
+    logs = [log for log in all_logs if log.entries]
     outcomes = Outcomes()
     needs = dict[str, str]()
-    if not logs and not found.events:
+    if components.unplaced and not logs and not found.events:
         needs = dict.fromkeys(list_concerned(components.unplaced), f"the lines have no times: {NO_TIMES}")
     doubt_unplaced(components.unplaced, outcomes)
     doubt_elections(logs, outcomes)
 
     # Raft, from the logs of etcd's members.
     clusters = find_clusters(logs)
-    names = name_entries(logs, clusters)
+    names = name_entries(all_logs, clusters)
     for cluster in clusters:
         needs |= NEEDS
         raft.check_cluster(cluster, outcomes)
@@ -67,8 +70,12 @@ def add_ordinary_logs(
     raft.check_across_clusters(clusters, outcomes)
     check_reports(logs, names, outcomes)
     faults.draw_faults(logs, names, {entry for entry, _ in outcomes.violations}, timeline)
+    titles = {cluster.name_member(member): cluster.title for cluster in clusters for member in cluster.members}
     for entry, violation in outcomes.violations:
-        timeline.add("violations", make_mark(entry, Weight.WRONG, violation.reason))
+        timeline.add(names[entry], make_mark(entry, Weight.WRONG, violation.reason, subject=titles.get(names[entry], "")))
+    for entry, what in outcomes.suspects:
+        timeline.add(names[entry], make_mark(entry, Weight.DOUBT, what, subject="the election of Raft's leader"))
+    errors.draw_errors(all_logs, names, timeline)
 
     # Leader election, from the logs of the candidates for each Lease.
     by_lease = collect_beliefs(logs)
@@ -80,6 +87,9 @@ def add_ordinary_logs(
         check_lease(beliefs, outcomes, audited_span)
         leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
     campaigns.draw_lease_errors(logs, by_lease, timeline)
+    if not needs and not found.events and not outcomes.checked:
+        kinds = {entry.kind for log in logs for entry in log.entries}
+        needs = dict.fromkeys(list_concerned(kinds), NO_LEADERS)
 
     # Combine the verdicts. A violation overrides a doubt, which overrides `holds`. An obstacle leaves a property unchecked.
     violations = [*[violation for _, violation in outcomes.violations], *found.violations]
@@ -91,8 +101,16 @@ def add_ordinary_logs(
     unchecked = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
     remarks = [found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles]]
     remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
+    if not violations:
+        remarks.insert(0, _quote_main_error(timeline, Severity.OUTAGE if held else Severity.WARNING))
     if components.skipped:
         remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
     remark = "; ".join(filter(None, remarks))
-    lines = sum(entry.count for log in logs for entry in log.entries) + components.skipped
+    lines = sum(entry.count for log in all_logs for entry in log.entries + log.errors) + components.skipped
     return TraceVerdicts(found.events + lines, verdicts, violations, remark=remark, not_judged=unchecked)
+
+
+def _quote_main_error(timeline: Timeline, least: Severity) -> str:
+    """Return the worst event with its error, if it is severe enough. An outage violates no safety property, but users ask why."""
+    marks = find_main_events(timeline.build_incident())
+    return next((mark.describe() for mark in marks if mark.error and mark.severity >= least), "")

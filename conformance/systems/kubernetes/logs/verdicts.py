@@ -74,7 +74,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         violations=[violation._replace(advice=get_advice(violation.property)) for violation in result.violations],
         details=CheckDetails(
             leaders=leaders,
-            incident=timeline.build_incident(),
+            incident=timeline.build_incident(files.paths),
             audit_rules=policy_rules,
             former_leaders=hazards,
             cache_lag_s=controllers.lag_s if is_lag_assumed else None,

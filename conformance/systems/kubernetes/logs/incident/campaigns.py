@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span, shorten_lease_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
@@ -88,7 +88,7 @@ def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Time
     duration = format_time_span(last.time - first.time)
     times = f"campaigns {count:,} times in {duration}" if count > 1 else "campaigns"
     outcome = "is without a leader until the last one ends" if last is end else "is still without a leader: no election succeeds"
-    timeline.add(name, make_mark(first, Weight.LEADER, f"{name} {times} and {outcome}"))
+    timeline.add(name, make_mark(first, Weight.LEADER, f"{name} {times} and {outcome}", Severity.OUTAGE))
     timeline.add(name, Band(first.time, last.time, "gap", f"campaigns for {duration}", (first.log.path, first.line)))
 
 
@@ -121,15 +121,17 @@ def _draw_errors(
     first = run[0]
     last = run[-1]
     what = f"Lease {shorten_lease_name(lease)}" if lease else "its Lease"
+    subject = f"Lease {lease}" if lease else name
     # The log may start while the process is leader, which only its later failure to renew tells.
     is_held |= any(belief.first.log is first.log and belief.first.time <= first.time <= belief.last.time for belief in beliefs)
     if is_held or len(run) < 3:
         repeats = f" ({describe_repeats(run)})" if len(run) > 1 else ""
-        timeline.add(name, make_mark(first, Weight.HINT, f"{name} cannot read or update {what}{repeats}"))
+        mark = make_mark(first, Weight.HINT, f"{name} cannot read or update {what}{repeats}", Severity.WARNING, subject)
+        timeline.add(name, mark.attribute_to(run))
         return
     sentence = f"{name} cannot acquire {what}: its requests fail {describe_repeats(run)}"
     earlier = [belief for belief in beliefs if belief.first.time <= last.time]
     if not earlier or (earlier[-1].is_given_up and earlier[-1].last.time <= last.time):
         sentence += ", and these logs have no leader by then"
-    timeline.add(name, make_mark(first, Weight.LEADER, sentence))
+    timeline.add(name, make_mark(first, Weight.LEADER, sentence, Severity.OUTAGE, subject).attribute_to(run))
     timeline.add(name, Band(first.time, last.time, "gap", f"cannot acquire {what}", (first.log.path, first.line)))

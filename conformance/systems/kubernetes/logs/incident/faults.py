@@ -11,8 +11,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
@@ -34,9 +35,12 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
             elif entry.kind is Kind.TEMPORARY and not (previous and previous.kind is Kind.TEMPORARY):
                 timeline.add(name, make_mark(entry, Weight.DRAWN, f"{name} starts a temporary etcd on a copy of its data"))
             elif entry.kind is Kind.FORCED and entry not in temporary:
-                timeline.add(name, make_mark(entry, Weight.FAULT, f"{name} is restarted with --force-new-cluster"))
+                timeline.add(
+                    name, make_mark(entry, Weight.FAULT, f"{name} is restarted with --force-new-cluster", depth=Depth.ROOT)
+                )
             elif entry.kind is Kind.HINT and entry not in temporary:
-                timeline.add(name, make_mark(entry, Weight.HINT, f"{name} {_describe_hint(entry)}"))
+                what = f"{name} {_describe_hint(entry)}"
+                timeline.add(name, make_mark(entry, Weight.HINT, what, Severity.WARNING, depth=Depth.SYMPTOM))
             previous = entry
         for (name, what), repeats in failures.items():
             for run in split_runs(repeats, CRASH_LOOP_S):
@@ -52,12 +56,12 @@ def _is_echo(entry: Entry, previous: Entry | None) -> bool:
 
 def _draw_failures(name: str, what: str, run: Sequence[Entry], wrong: Collection[Entry], timeline: Timeline) -> None:
     first, *others = run
-    if others:
-        timeline.add(name, make_mark(first, Weight.CRASH, f"{name} {what} ({describe_repeats(run)})"))
-    elif first.kind is Kind.EXITS:
-        timeline.add(name, make_mark(first, Weight.FAULT, f"{name} {what}"))
-    elif first.kind is not Kind.DAMAGED or first not in wrong:
-        timeline.add(name, make_mark(first, Weight.CRASH, f"{name} {what}"))
+    repeats = f" ({describe_repeats(run)})" if others else ""
+    mark = make_mark(first, Weight.CRASH, f"{name} {what}{repeats}")
+    if first.kind is Kind.EXITS:
+        timeline.add(name, mark._replace(weight=Weight.CRASH if others else Weight.FAULT, severity=Severity.FAULT))
+    elif others or first.kind is not Kind.DAMAGED or first not in wrong:
+        timeline.add(name, mark._replace(depth=Depth.ROOT))
     for entry in others:
         timeline.add(name, make_mark(entry, Weight.DRAWN, f"{name} {what}"))
 

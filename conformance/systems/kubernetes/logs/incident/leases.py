@@ -8,17 +8,29 @@ verdicts.py the others.
 from __future__ import annotations
 
 import re
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Sequence
 from itertools import pairwise
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure, Unfenced
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Place, Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import (
+    Band,
+    Mark,
+    Place,
+    Severity,
+    Timeline,
+    Weight,
+    make_mark,
+)
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span, shorten_lease_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief, find_overlapping_beliefs
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 
+RENEWING_S = 120.0
+"""A failed request at most this long before a leader gives up is one of its last attempts to renew its Lease."""
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
@@ -28,6 +40,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
     If the Lease `is_audited`, the audit log tells better who has acquired it.
     """
     lease = shorten_lease_name(beliefs[0].lease)
+    subject = f"Lease {beliefs[0].lease}"
     overlapping = dict(find_overlapping_beliefs(beliefs))
     for index, belief in enumerate(beliefs):
         name = belief.name
@@ -48,7 +61,8 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         elif previous is not None and previous.last.time <= first.time and previous.name != name:
             what += ", whose log does not say when it gave the Lease up"
         if first.kind is Kind.ACQUIRES:
-            timeline.add(name, make_mark(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
+            severity = Severity.FAILOVER if previous and not is_audited else Severity.NONE
+            timeline.add(name, make_mark(first, Weight.DRAWN if is_audited else Weight.LEADER, what, severity, subject))
         # A holder that has logged no end has held the Lease until its successor acquired it, at most.
         ends = []
         if belief.restart:
@@ -66,12 +80,28 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
             timeline.add(name, Band(end, last.time, "former", f"stale leader of Lease {lease}", (last.log.path, last.line)))
             after = f"{format_time_span(last.time - successor.first.time)} after {successor.name} has acquired it"
             what = f"{name} does not give up Lease {lease} until {after}: it was paused or stalled"
-            timeline.add(name, make_mark(last, Weight.WRONG if last in wrong else Weight.LEADER, what))
+            weight, severity = (Weight.WRONG, Severity.VIOLATION) if last in wrong else (Weight.LEADER, Severity.OUTAGE)
+            timeline.add(name, make_mark(last, weight, what, severity, subject).attribute_to(_list_last_errors(belief)))
+        elif belief.is_given_up and last.kind is Kind.STOPS:
+            what = f"{name} is shut down while it holds Lease {lease}"
+            timeline.add(name, make_mark(last, Weight.FAULT, what, Severity.FAULT, subject, Depth.STOP))
         elif belief.is_given_up:
-            how = "is shut down while it holds" if last.kind is Kind.STOPS else "fails to renew"
-            timeline.add(name, make_mark(last, Weight.FAULT, f"{name} {how} Lease {lease}"))
+            # A process that shuts down cancels its own renewal.
+            severity = Severity.FAULT if last.error in ("", "context canceled") else Severity.OUTAGE
+            mark = make_mark(last, Weight.FAULT, f"{name} fails to renew Lease {lease}", severity, subject)
+            timeline.add(name, mark.attribute_to(_list_last_errors(belief)))
         if belief.restart is not None:
             timeline.add(name, make_mark(belief.restart, Weight.DRAWN, f"{name} restarts"))
+
+
+def _list_last_errors(belief: Belief) -> list[Entry]:
+    """Return the failed requests that have ended a belief. Its last line says only that the deadline has passed."""
+    last = belief.last
+    entries = last.log.entries
+    begin = bisect_left(entries, max(belief.first.time, last.time - RENEWING_S), key=lambda entry: entry.time)
+    end = bisect_right(entries, last.time, key=lambda entry: entry.time)
+    errors = [entry for entry in entries[begin:end] if entry.kind is Kind.LEASE_ERROR and entry.pid == last.pid]
+    return [entry for entry in reversed(errors) if entry.other in ("", belief.lease)]
 
 
 def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
@@ -87,7 +117,8 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
             timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
             what = f"{name} acquires Lease {lease} from {_strip_uuid(previous.holder)}, after {gap}"
         timeline.add(name, Band(first.time, tenure.last.time, "leader", f"Lease {lease}", place(first.place)))
-        timeline.add(name, Mark(first.time, Weight.LEADER if previous else Weight.HINT, what, place(first.place)))
+        weight, severity = (Weight.LEADER, Severity.FAILOVER) if previous else (Weight.HINT, Severity.NONE)
+        timeline.add(name, Mark(first.time, weight, what, place(first.place), severity, f"Lease {tenure.lease}"))
 
 
 def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:

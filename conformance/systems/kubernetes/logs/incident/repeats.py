@@ -23,4 +23,5 @@ def split_runs(entries: Sequence[Entry], pause_s: float) -> Iterator[Sequence[En
 
 def describe_repeats(run: Sequence[Entry]) -> str:
     """Say how often a line is repeated, and for how long."""
-    return f"{len(run):,} times in {format_time_span(run[-1].time - run[0].time)}"
+    seconds = run[-1].time + run[-1].repeated_s - run[0].time
+    return f"{sum(entry.count for entry in run):,} times in {format_time_span(seconds)}"

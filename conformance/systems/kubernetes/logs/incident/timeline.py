@@ -8,17 +8,19 @@ important marks for the terminal to print as sentences.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Sequence
 from enum import IntEnum
 from math import isfinite
 from typing import NamedTuple
 
 from kubeproof.conformance.run.details.check import Incident, TimelineBand, TimelineLane, TimelineMark
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth, rate_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
 MAX_SENTENCES = 20
 MAX_PER_LANE = 1000
-"""Each lane keeps its latest 1,000 bands and marks."""
+"""Each lane keeps its latest 1,000 bands and marks, and the marks that have a sentence."""
 
 Place = tuple[str, int]
 """A file and a line."""
@@ -27,25 +29,58 @@ Place = tuple[str, int]
 class Weight(IntEnum):
     """How much a mark matters, the most important first.
 
-    WRONG is a violation. DRAWN and UNFENCED get no sentence; the latter is for the further writes of a former leader.
+    WRONG is a violation, and DOUBT a possible one. DRAWN gets no sentence, nor does UNFENCED, a former leader's further write.
     """
 
     WRONG = 0
-    CRASH = 1
-    LEADER = 2
-    FAULT = 3
-    HINT = 4
-    DRAWN = 5
-    UNFENCED = 6
+    DOUBT = 1
+    CRASH = 2
+    LEADER = 3
+    FAULT = 4
+    HINT = 5
+    DRAWN = 6
+    UNFENCED = 7
+
+
+class Severity(IntEnum):
+    """How bad an event is. A report opens with the worst."""
+
+    NONE = 0
+    WARNING = 1
+    FAULT = 2
+    FAILOVER = 3
+    OUTAGE = 4
+    DOUBT = 5
+    VIOLATION = 6
+
+
+_USUAL_SEVERITY = {
+    Weight.WRONG: Severity.VIOLATION,
+    Weight.DOUBT: Severity.DOUBT,
+    Weight.CRASH: Severity.OUTAGE,
+    Weight.FAULT: Severity.FAULT,
+}
 
 
 class Mark(NamedTuple):
-    """Something that has happened at one time. `what` is a sentence."""
+    """Something that has happened at one time. `what` is a sentence. TimelineMark describes the other fields.
+
+    By default, the `severity` follows from the weight, and the `subject` is the lane.
+    """
 
     time: float
     weight: Weight
     what: str
     place: Place
+    severity: Severity = Severity.NONE
+    subject: str = ""
+    error: str = ""
+    depth: Depth = Depth.NONE
+
+    def attribute_to(self, entries: Sequence[Entry]) -> Mark:
+        """Return this mark with the error of some lines that explains most."""
+        error = max([self.error, *(entry.error for entry in entries)], key=rate_error)
+        return self._replace(error=error, depth=rate_error(error))
 
 
 class Band(NamedTuple):
@@ -69,27 +104,26 @@ class Timeline:
 
     def add(self, lane: str, item: Mark | Band) -> None:
         """Add a mark or a band to a lane, unless its date is implausible."""
+        if isinstance(item, Mark) and not item.subject:
+            item = item._replace(subject=lane)
         if is_plausible(item[0]):
             self._lanes[lane].append(item)
 
-    def build_incident(self) -> Incident:
-        """Return the field `incident` of a result."""
+    def build_incident(self, files: Sequence[str] = ()) -> Incident:
+        """Return the field `incident` of a result. `files` are its audit logs and watches."""
         lanes = []
-        marks = []
+        marks = [item for items in self._lanes.values() for item in items if isinstance(item, Mark)]
+        with_sentence = [mark for mark in marks if mark.weight < Weight.DRAWN]
+        chosen = _choose_marks(sorted(with_sentence))
         times = [item.time if isinstance(item, Mark) else item.end for items in self._lanes.values() for item in items]
         last = max(filter(isfinite, times), default=0.0)
         # The lanes of gaps, such as "no Raft leader", come last.
         for name, items in sorted(self._lanes.items(), key=lambda lane: (lane[0].startswith("no "), lane[0])):
             lane_marks = sorted(item for item in items if isinstance(item, Mark))
             bands = sorted(item._replace(end=min(item.end, max(last, item.begin))) for item in items if isinstance(item, Band))
-            marks += lane_marks
-            lanes.append(
-                TimelineLane(name, [*map(_export_band, bands[-MAX_PER_LANE:])], [*map(_export_mark, lane_marks[-MAX_PER_LANE:])])
-            )
-        with_sentence = [item for item in marks if item.weight < Weight.DRAWN]
-        return Incident(
-            lanes, [*map(_export_mark, _choose_marks(with_sentence))], omitted=max(0, len(with_sentence) - MAX_SENTENCES)
-        )
+            kept = [mark for mark in lane_marks[:-MAX_PER_LANE] if mark in chosen] + lane_marks[-MAX_PER_LANE:]
+            lanes.append(TimelineLane(name, [*map(_export_band, bands[-MAX_PER_LANE:])], [*map(_export_mark, kept)]))
+        return Incident(lanes, [*map(_export_mark, chosen)], len(with_sentence) - len(chosen), [*files])
 
 
 def _choose_marks(marks: list[Mark]) -> list[Mark]:
@@ -106,9 +140,14 @@ def _export_band(band: Band) -> TimelineBand:
 
 def _export_mark(mark: Mark) -> TimelineMark:
     kind = "fault" if mark.weight is Weight.CRASH else mark.weight.name.lower()
-    return TimelineMark(mark.time, mark.what, *mark.place, kind)
+    severity = mark.severity or _USUAL_SEVERITY.get(mark.weight, Severity.NONE)
+    subject = mark.subject if severity else ""
+    return TimelineMark(mark.time, mark.what, *mark.place, kind, int(severity), subject, mark.error, int(mark.depth))
 
 
-def make_mark(entry: Entry, weight: Weight, what: str) -> Mark:
-    """Return a mark at the time and the line of a log entry."""
-    return Mark(entry.time, weight, what, (entry.log.path, entry.line))
+def make_mark(
+    entry: Entry, weight: Weight, what: str, severity: Severity = Severity.NONE, subject: str = "", depth: Depth = Depth.NONE
+) -> Mark:
+    """Return a mark with the time, the line and the error of a log entry."""
+    place = (entry.log.path, entry.line)
+    return Mark(entry.time, weight, what, place, severity, subject, entry.error, max(depth, rate_error(entry.error)))

@@ -175,6 +175,10 @@ class Sources:
         self.remarks: list[str] = []
 
     @property
+    def paths(self) -> list[str]:
+        return [source.path for source in self._sources]
+
+    @property
     def are_several(self) -> bool:
         return len(self._sources) > 1
 

@@ -25,6 +25,8 @@ class Log:
     origin: Origin
     name: str = ""
     entries: list[Entry] = field(default_factory=list)
+    errors: list[Entry] = field(default_factory=list)
+    """Errors and failed heartbeats. They only explain, so they are kept apart from the entries that the checks read."""
     bursts: dict[tuple[str, str], Entry] = field(default_factory=dict)
     zones: list[Time] = field(default_factory=list)
     """Some times with a zone, also of lines that are no entries."""
@@ -57,6 +59,10 @@ class Entry:
     offered: tuple[int, ...] = ()
     commit: int = 0
     count: int = 1
+    repeated_s: float = 0.0
+    """How much later the last of the equal lines is."""
+    error: str = ""
+    """The error that the line states."""
 
     def to_evidence(self, what: str) -> Evidence:
         """Return this line as evidence for a violation."""

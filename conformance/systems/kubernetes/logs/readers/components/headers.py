@@ -50,7 +50,7 @@ _OWN_TIME = re.compile(r'\b(?:time|ts|t|timestamp)(?:=|": ?)(?:"([^"]{1,64})|([^
 _OWN_LEVEL = re.compile(r"(?<=\d) [CEWNID] \| |(?<=[\dZ]) \[[A-Z]{3,5}\] ")
 _AFTER_TIME = re.compile(rf" \{{[^{{}}]{{0,2048}}\}}|(?! (?i:{LEVELS})\b)(?: [\w.-]{{1,255}}){{1,2}}(?:\[\d{{1,10}}\])?: ")
 """The labels of logcli, or the machine and the program in a line of syslog."""
-_ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES)
+_ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES, Kind.ERROR)
 """In these messages, the fields `pod` and `node` name what the message is about, not who has logged it."""
 
 

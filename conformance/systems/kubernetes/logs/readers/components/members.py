@@ -56,6 +56,18 @@ class Cluster:
     is_configured: bool
     members: dict[str, list[Process]] = field(default_factory=lambda: defaultdict(list))
 
+    @property
+    def is_identified(self) -> bool:
+        """Whether the logs tell it from other clusters: by etcd's cluster id, or by all servers of hashicorp/raft."""
+        return self.is_configured or any(
+            entry.other for _, entry in self.list_entries() if entry.kind in (Kind.CLUSTER, Kind.FORCED)
+        )
+
+    @property
+    def title(self) -> str:
+        """How a summary refers to it."""
+        return f"the Raft cluster ({', '.join(sorted({*map(self.name_member, self.members)}))})"
+
     def name_member(self, member: str) -> str:
         """Return how messages refer to a member."""
         return self.members[member][0].name if member in self.members else f"member {member}"
@@ -86,7 +98,7 @@ def name_entries(logs: Sequence[Log], clusters: Sequence[Cluster]) -> dict[Entry
     by_log: dict[Log, set[str]] = defaultdict(set)
     for process in processes:
         by_log[process.entries[0].log].add(process.name)
-    names = {entry: min(by_log[log]) if len(by_log[log]) == 1 else log.name for log in logs for entry in log.entries}
+    names = {entry: min(by_log[log]) if len(by_log[log]) == 1 else log.name for log in logs for entry in log.entries + log.errors}
     names |= {entry: process.name for process in processes for entry in process.entries}
     return names | {entry: entry.log.name for entry in names if entry.kind in LEASE_KINDS}
 

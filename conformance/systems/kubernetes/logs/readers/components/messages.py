@@ -1,8 +1,8 @@
 """The table of the log messages that kubeproof recognizes in etcd 3.4 to 3.7, hashicorp/raft and client-go.
 
 Each row of PATTERNS maps a wording, such as "8e9e05c5 became leader at term 5", to a `Kind`, and captures its values. The
-messages are about elections, Leases, crashes and damaged data. To support a new wording, add a row; the first row that matches
-wins.
+messages are about elections, Leases, crashes, damaged data and errors. To support a new wording, add a row; the first row that
+matches wins.
 
 Nearly all lines of a log match nothing. So each row has a literal keyword, and `find_keywords` scans whole blocks for these
 before any line is parsed.
@@ -14,6 +14,8 @@ import re
 from enum import Enum, auto
 from functools import cache, lru_cache
 from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import KNOWN_ERRORS, Depth, KnownError
 
 
 class Kind(Enum):
@@ -49,6 +51,8 @@ class Kind(Enum):
     EXITS = auto()
     STOPS = auto()
     HINT = auto()  # perhaps other: a duration
+    HEARTBEAT = auto()  # a kubelet or an API server cannot renew the Lease that shows that it is alive
+    ERROR = auto()  # any other message with an error of errors.py
     SOME_LEASE = auto()  # a message about the holder of a Lease, but cut off, or without the field that names the Lease
     SOME_TERM = auto()  # the same for the leader of a term
     HEADING = auto()  # other: the file or the container whose lines follow
@@ -67,12 +71,13 @@ class Pattern(NamedTuple):
 
 
 class MessageMatch(NamedTuple):
-    """A pattern that matches a text, with its groups, and the offset `at` which it matches."""
+    """A pattern that matches a text, with its groups, and the offsets `at` which it matches and where that ends."""
 
     pattern: Pattern
     groups: dict[str, str | None]
     text: str
     at: int
+    end: int
 
 
 def _pattern(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pattern:
@@ -82,6 +87,13 @@ def _pattern(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> 
 def _quote(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pattern:
     """Return a pattern whose group `other` is the whole match."""
     return Pattern(kind, keyword, f"(?P<other>{expression or re.escape(keyword)})", hint)
+
+
+def _match_error(known: KnownError) -> Pattern:
+    """Return the pattern of a line with an error. Any program has timeouts, so those need the header of a component's logger."""
+    is_common = known.depth < Depth.ROOT
+    header = r"(?=.{0,4096}?(?:\.go:\d|\d [EWNI] \| |raft: ))" if is_common else ""
+    return Pattern(Kind.ERROR, known.keyword, f"^{header}(?=.{{0,4096}}?(?:{known.expression}))", known.meaning)
 
 
 # Every repetition that may fail has a bound. Otherwise a long line would take quadratic time.
@@ -110,6 +122,7 @@ _BAD_DATABASE = "reports a corrupt database file"
 _PANICS = "panics"
 _FATAL = "exits with a fatal error"
 _NO_LEADER = "reports that there is no leader"
+_NO_HEARTBEAT = "cannot renew its heartbeat"
 FAILED = "fails"
 """The hint of a campaign that is known to have failed."""
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
@@ -188,11 +201,12 @@ PATTERNS = (
     _pattern(Kind.RENEWS, "uccessfully ", rf"uccessfully renewed lease{_LEASE}"),
     _pattern(Kind.FAILS, "ailed to renew lease", rf"ailed to renew lease{_LEASE}"),
     _pattern(Kind.LEASE_ERROR, "rror retrieving ", rf"rror retrieving (?:resource|lease) lock(?:{_LEASE})?"),
-    _pattern(
-        Kind.LEASE_ERROR,
-        "Failed to update l",
-        rf"Failed to update (?:lock|lease)(?! optimistically)(?=[:\"]|{_GAP}lock=)(?:{_LEASE})?",
-    ),
+    # Leader election and heartbeats (k8s.io/component-helpers, apimachinery/lease) share a message. Only the first has a lock.
+    _pattern(Kind.LEASE_ERROR, "ailed to update ", rf"Failed to update (?:lock|lease)(?! opti){_LEASE}"),
+    _pattern(Kind.LEASE_ERROR, "ailed to update ", r'Failed to update lock(?=[:"])'),
+    _pattern(Kind.LEASE_ERROR, "ailed to update ", rf'^{_GAP}leaderelection\.go:\d{{1,5}}\] "Failed to update lease"'),
+    _pattern(Kind.HEARTBEAT, "ailed to update ", r'ailed to update (?:node )?lease(?=[",\t]| [\w@.-]{1,64}=)', _NO_HEARTBEAT),
+    _pattern(Kind.HEARTBEAT, "lease exists, will retry", "ailed to ensure (?:node )?lease exists", _NO_HEARTBEAT),
     _pattern(Kind.LEASE_ERROR, "rror initially creating ", rf"creating (?:leader election record|lease lock)(?:{_LEASE})?"),
     _pattern(Kind.WORKS, "uccessfully ", "Successfully bound pod"),
     _pattern(Kind.WORKS, "ttempting to ", "Attempting to (?:bind|schedule) pod"),
@@ -224,7 +238,6 @@ PATTERNS = (
     _pattern(Kind.HINT, "took too long", "ReadIndex response took too long", "waits for its leader to confirm a read"),
     _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:{_GAP} took={_DURATION})?", "syncs its disk slowly"),
     _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),
-    _pattern(Kind.HINT, "database space exceeded", "", "reports that etcd's database exceeds its quota"),
     _pattern(Kind.HINT, "eartbeat timeout ", r"eartbeat timeout (?:from \S{1,255} )?reached", "misses its leader's heartbeats"),
     _pattern(Kind.HINT, "no leader", "serving /health false; no leader|etcdserver: no leader|no leader at term", _NO_LEADER),
     _pattern(Kind.HINT, "No cluster leader", "", _NO_LEADER),
@@ -238,6 +251,7 @@ PATTERNS = (
     ),
     _pattern(Kind.SOME_TERM, " became ", " became leader at term"),
     _pattern(Kind.SOME_TERM, "raft.node: ", r"raft\.node: \w{1,16} (?:elected|changed) leader"),
+    *map(_match_error, KNOWN_ERRORS),
 )
 _KEYWORDS = tuple({pattern.keyword: None for pattern in PATTERNS})
 # In JSON, journalctl prints a message with colour codes as an array of bytes, which hides its keywords.
@@ -276,7 +290,7 @@ def find_message(text: str) -> MessageMatch | None:
     candidates = _find_candidates(text.encode(errors="replace").translate(None, _DIGITS)) if is_short else PATTERNS
     for pattern in candidates:
         if pattern.keyword in text and (found := _compile(pattern.expression).search(text)):
-            return MessageMatch(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword))
+            return MessageMatch(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword), found.end())
     return None
 
 

@@ -23,13 +23,14 @@ class Outcomes:
     """What the checks have found, by property id.
 
     `checked` has the properties that could have failed. `obstacles` say why a property cannot be reported as holding. `doubts`
-    say why one may be violated, which makes the whole verdict `unknown`.
+    say why one may be violated, which makes the whole verdict `unknown`. `suspects` are lines that may complete a violation.
     """
 
     checked: set[str] = field(default_factory=set)
     obstacles: dict[str, str] = field(default_factory=dict)
     doubts: dict[str, str] = field(default_factory=dict)
     violations: list[tuple[Entry, Violation]] = field(default_factory=list)
+    suspects: list[tuple[Entry, str]] = field(default_factory=list)
 
     def report_violation(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
         """Note a violation, which the last of the lines completes."""

@@ -58,23 +58,22 @@ def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
 
 
 def check_across_clusters(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
-    """Put `election_safety` in doubt if a term of hashicorp/raft has two wins, which may or may not be in one cluster."""
+    """Put `election_safety` in doubt if a term has two wins, which may or may not be in one cluster."""
+    identified = {cluster.id for cluster in clusters if cluster.is_identified}
     first: dict[tuple[str, int], tuple[Cluster, Witness]] = {}
     for cluster in clusters:
-        if not cluster.logger:
-            continue
         for witness in find_leader_witnesses(cluster):
             other, earlier = first.setdefault((cluster.logger, witness.term), (cluster, witness))
             is_repeated = earlier.member == witness.member and witness.entry.kind is Kind.WINS
             if is_repeated and witness.entry.log is earlier.entry.log and witness.entry.time != earlier.entry.time:
                 why = f"{witness.entry.log.path} has two wins of term {witness.term}, but does not tell its servers apart"
                 outcomes.doubts.setdefault(ELECTION_SAFETY, why)
-            if other.id != cluster.id and not (other.is_configured and cluster.is_configured):
-                both = (
-                    f"{other.name_member(earlier.leader)} and {cluster.name_member(witness.leader)} both win term {witness.term}"
-                )
-                why = f"{both}, but may be in two clusters: add their logs from the start, or check each cluster alone"
-                outcomes.doubts.setdefault(ELECTION_SAFETY, why)
+            if other.id != cluster.id and not {other.id, cluster.id} <= identified:
+                both = f"{other.name_member(earlier.leader)} and {cluster.name_member(witness.leader)}"
+                what = f"{both} both win term {witness.term}, but may be in two clusters"
+                outcomes.doubts.setdefault(ELECTION_SAFETY, f"{what}: add their logs from the start, or check each cluster alone")
+                outcomes.suspects.append((witness.entry, what))
+                return
 
 
 def _check_leaders(cluster: Cluster, outcomes: Outcomes) -> None:

@@ -22,6 +22,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import quote_error, quote_known_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind, MessageMatch
@@ -36,7 +37,9 @@ BURST_S = 10.0
 NEAR_LINES = 3
 """A panic of Go's runtime gets the time of a line that is at most so far before it."""
 
-_REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT)
+_ERRORS = (Kind.ERROR, Kind.HEARTBEAT)
+_WITH_ERROR = (Kind.LEASE_ERROR, Kind.FAILS, Kind.HEARTBEAT, Kind.UNREACHABLE, Kind.PEERS)
+_REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT, *_ERRORS)
 _FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED)
 _UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM)
 _SIGNS = (b"leaderelection.go", b" at term ")
@@ -129,6 +132,8 @@ class ComponentLogs:
 
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message
+        if found and found.pattern.kind is Kind.ERROR and time is None:
+            return  # Any text may quote an error.
         if found:
             self.paths.add(path)
         if found and (time is None or found.pattern.kind in _UNCLEAR):
@@ -149,6 +154,8 @@ class ComponentLogs:
         name_logs(logs)
         for log in logs:
             _name_servers(log)
+            log.errors = [entry for entry in log.entries if entry.kind in _ERRORS]
+            log.entries = [entry for entry in log.entries if entry.kind not in _ERRORS]
         return logs
 
 
@@ -174,6 +181,12 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
         hint = logger[1] if logger else "raft"
         other = other.lower()
     entry = Entry(log, line, pattern.kind, *time, pid, groups.get("member") or "", int(term) if term else None, other, hint)
+    if pattern.kind in _WITH_ERROR:
+        entry.error = quote_error(found.text, found.end)
+    elif pattern.kind in (*_FAILURES, Kind.CORRUPT):
+        entry.error = quote_error(found.text, len(found.text)) or other.strip()
+    elif pattern.kind is Kind.ERROR:
+        entry.error = quote_known_error(found.text)
     if groups.get("last_term"):
         entry.last = tuple(int(digits) for name in ("last_term", "last_index") if (digits := groups.get(name)))
         entry.offered = tuple(int(digits) for name in ("offered_term", "offered_index") if (digits := groups.get(name)))
@@ -191,6 +204,7 @@ def _append(log: Log, entry: Entry) -> None:
         first = log.bursts.get(key)
         if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else SIMULTANEOUS_S):
             first.count += 1
+            first.repeated_s = max(first.repeated_s, entry.time - first.time)
             return
         log.bursts[key] = entry
     log.entries.append(entry)

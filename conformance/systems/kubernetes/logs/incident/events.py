@@ -1,0 +1,181 @@
+"""Reads selected events of an audit log or a watch a second time, with the senders, times and objects that a report shows.
+
+To check logs of any size, the checker forgets these, and cites only files and lines. workloads.py gets the few events that it
+draws from here. The verdict is decided by then, so what cannot be read again, such as a pipe, is skipped.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from datetime import datetime
+from typing import Any, NamedTuple
+
+import msgspec
+from msgspec import Raw, Struct
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import open_source
+
+_NO_BODY = Raw(b"{}")
+_UNREADABLE = (ValueError, OverflowError, RecursionError)
+
+
+class Target(Struct, frozen=True):
+    """The object that an event is about."""
+
+    resource: str = ""
+    namespace: str = ""
+    name: str = ""
+
+
+class Owner(Struct, frozen=True):
+    """An ownerReference."""
+
+    kind: str = ""
+    name: str = ""
+    controller: bool | None = None
+
+
+class Metadata(Struct, frozen=True, rename="camel"):
+    """What identifies an object, its version and its workload."""
+
+    name: str = ""
+    namespace: str = ""
+    uid: str = ""
+    resource_version: str = ""
+    labels: dict[str, str] | None = None
+    owner_references: list[Owner] | None = None
+
+
+class Event(NamedTuple):
+    """A request, or the event of a watch, whose `verb` is empty. `content` is the resulting object as JSON, if it is logged."""
+
+    time: float
+    place: Place
+    user: str
+    program: str
+    address: str
+    verb: str
+    target: Target
+    subresource: str
+    code: int
+    error: str
+    request: bytes
+    content: bytes
+    kind: str
+    metadata: Metadata
+
+    @property
+    def version(self) -> int:
+        """The resourceVersion of the content, or 0."""
+        version = self.metadata.resource_version
+        return int(version) if version.isdecimal() and len(version) <= 20 else 0
+
+
+class _Reference(Target, frozen=True):
+    subresource: str = ""
+
+
+class _User(Struct, frozen=True):
+    username: str = ""
+
+
+class _Status(Struct, frozen=True):
+    code: int = 0
+    reason: str = ""
+    message: str = ""
+
+
+class _Object(Struct, frozen=True):
+    kind: str = ""
+    metadata: Metadata = Metadata()
+
+
+class _Line(Struct, rename="camel"):
+    """The fields of an audit event, then those of a client's request (`t1`) and of a recorded watch."""
+
+    stage_timestamp: datetime | None = None
+    verb: str = ""
+    user: _User | str | None = None
+    user_agent: str = ""
+    addresses: list[str] | None = msgspec.field(default=None, name="sourceIPs")
+    object_ref: _Reference | None = None
+    response_status: _Status | None = None
+    request_object: Raw = _NO_BODY
+    response_object: Raw = _NO_BODY
+    t1: datetime | None = None
+    t: datetime | None = None
+    stream: str = ""
+    object: Raw = _NO_BODY
+
+
+def read_events(path: str, is_wanted: Callable[[int, bytes], object], last_line: float = float("inf")) -> Iterator[Event]:
+    """Yield the events of a file that are wanted, given their line numbers and their JSON."""
+    for line, text in _read_lines(path):
+        if line > last_line:
+            return
+        if is_wanted(line, text):
+            with suppress(*_UNREADABLE):
+                yield _decode_event((path, line), text)
+
+
+def decode_body(body: bytes) -> dict[str, Any]:
+    """Return a request or an object, or an empty one. The operations of a JSON patch get the name `patch`."""
+    with suppress(*_UNREADABLE):
+        value = msgspec.json.decode(body)
+        return value if isinstance(value, dict) else {"patch": value}
+    return {}
+
+
+def _read_lines(path: str) -> Iterator[tuple[int, bytes]]:
+    """Yield the events without their prefixes and envelopes, each with its line in the file."""
+    if path == "-" or not os.path.isfile(path):
+        return
+    limits = Limits()
+    with suppress(InvalidInput, Incomplete):
+        source = open_source(path, read_chunks(path, limits), ComponentLogs(), limits)
+        if source is None:
+            return
+        texts = (text for block in source.blocks if block for text in block.removesuffix(b"\n").split(b"\n"))
+        for number, text in enumerate(texts, 1):
+            yield source.export.lines[number] if source.export else number, text
+
+
+def _decode_event(place: Place, text: bytes) -> Event:
+    line = msgspec.json.decode(text, type=_Line)
+    time = line.stage_timestamp or line.t1 or line.t
+    if time is None or time.tzinfo is None:
+        raise ValueError("expected a time with a zone")
+    content = bytes(line.response_object if line.verb else line.object)
+    object_ = _Object()
+    with suppress(*_UNREADABLE):
+        object_ = msgspec.json.decode(content, type=_Object)
+    if object_.kind in ("Status", "Scale") or not object_.metadata.name:
+        object_ = _Object()
+        content = b""
+    metadata = object_.metadata
+    reference = line.object_ref or _Reference(line.stream.rpartition("/")[2], metadata.namespace)
+    status = line.response_status or _Status()
+    return Event(
+        time=time.timestamp(),
+        place=place,
+        user=line.user.username if isinstance(line.user, _User) else "",
+        program=line.user_agent.partition("/")[0],
+        address=line.addresses[0] if line.addresses else "",
+        verb=line.verb,
+        target=Target(reference.resource, reference.namespace, metadata.name or reference.name),
+        subresource=reference.subresource,
+        code=status.code,
+        error=status.message or status.reason,
+        request=bytes(line.request_object),
+        content=content,
+        kind=object_.kind,
+        metadata=metadata,
+    )

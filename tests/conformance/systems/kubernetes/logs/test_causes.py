@@ -1,0 +1,228 @@
+"""A report says what happened, to what, and why: quoted errors, lanes of workloads, and diffs."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+from io import BytesIO
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.report import write_report
+from kubeproof.conformance.report.time_axis import build_time_axis, format_incident_report
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import MAX_QUOTED
+from tests.conformance.systems.kubernetes.logs.test_components import (
+    ACQUIRES,
+    BEGIN,
+    cluster,
+    follows,
+    handover,
+    iso,
+    klog,
+    saved,
+    start,
+    wins,
+)
+from tests.timing import count_lines
+
+FORBIDDEN = 'leases.coordination.k8s.io "kcm" is forbidden: User "ann" cannot get resource "leases" in the namespace "shop"'
+EXPIRED = "x509: certificate has expired or is not yet valid"
+REFUSED = 'Get "https://192.0.2.1/leases/kcm?timeout=5s": dial tcp 192.0.2.1:443: connect: connection refused'
+TIMES_OUT = "failed to renew lease kube-system/kcm: timed out waiting for the condition"
+RETRIEVING = "error retrieving resource lock kube-system/kcm"
+LOCK = "kube-system/kcm"
+LEASE_ERRORS = {
+    "text": lambda time, error: klog(time, f"{RETRIEVING}: {error}"),
+    "update": lambda time, error: klog(time, f"Failed to update lock: {error}"),
+    "fields": lambda time, error: klog(time, f'"Failed to update lease" err={json.dumps(error)} lock="{LOCK}"'),
+    "JSON": lambda time, error: json.dumps({"ts": iso(time), "msg": "Error retrieving lease lock", "err": error, "lock": LOCK}),
+    "JSON of text": lambda time, error: json.dumps({"ts": iso(time), "msg": f"{RETRIEVING}: {error}", "v": 0}),
+    "logrus": lambda time, error: f'time="{iso(time)}" level=error msg={json.dumps(f"{RETRIEVING}: {error}")} subsys=klog',
+    "zap": lambda time, error: f"{iso(time)}\terror\tFailed to update lease\t{json.dumps({'lock': LOCK, 'error': error})}",
+}
+
+
+def log_elsewhere(time, text):
+    return klog(time, text).replace("leaderelection.go", "controller.go")
+
+
+def log_fields(time, fields):
+    return json.dumps({"level": "warn", "ts": iso(time), "caller": "server.go:1", **fields})
+
+
+@pytest.mark.parametrize("form", LEASE_ERRORS)
+@pytest.mark.parametrize("error", [FORBIDDEN, REFUSED, "an error that no table has"], ids=["forbidden", "refused", "other"])
+def test_the_error_of_a_candidate_is_quoted_whole(tmp_path, form, error):
+    result = saved(tmp_path, {"a": [(second, error) for second in (1, 3, 5)]}, LEASE_ERRORS[form])
+    what, _, why = format_incident_report(result)[:3]
+    assert result.verdict is Verdict.UNKNOWN
+    assert error in result.message
+    assert what.startswith("At 23:59:31 UTC, a cannot acquire")
+    assert why == f'The logs state the cause "{error}".'
+
+
+def test_a_long_error_keeps_its_end(tmp_path):
+    result = saved(tmp_path, {"a": [(1, "wrapped: " * 100 + EXPIRED)]}, LEASE_ERRORS["text"])
+    [mark] = result.details.incident.sentences
+    assert (len(mark.error), mark.error.endswith(EXPIRED)) == (MAX_QUOTED, True)
+
+
+@pytest.mark.parametrize(
+    ("second", "sign"), [(98, f', and at 00:01:08 api reports a rejected certificate: "{EXPIRED}" (api.log:1)'), (2, "")]
+)
+def test_a_lost_lease_has_the_error_of_its_requests_and_a_nearby_sign(tmp_path, second, sign):
+    logs = {
+        "a": [(1, ACQUIRES), (99, f"{RETRIEVING}: Unauthorized"), (100, TIMES_OUT)],
+        "api": [(second, f'"Unable to authenticate the request" err="{EXPIRED}"')],
+    }
+    assert format_incident_report(saved(tmp_path, logs, klog))[:3] == [
+        "At 00:01:10 UTC, a fails to renew Lease kcm.",
+        "This affects Lease kube-system/kcm.",
+        f'The logs state the cause "Unauthorized"{sign}.',
+    ]
+
+
+@pytest.mark.parametrize(
+    ("fields", "quoted"),
+    [
+        ({"msg": "alarm raised", "alarm": "NOSPACE", "from": "a"}, "alarm=NOSPACE"),
+        ({"msg": "alarm NOSPACE raised by peer a"}, "alarm NOSPACE raised"),
+        ({"msg": "rejected connection", "error": "remote error: tls: bad certificate"}, "remote error: tls: bad certificate"),
+        ({"msg": "prober detected unhealthy status", "error": REFUSED}, "dial tcp 192.0.2.1:443: connect: connection refused"),
+        ({"level": "fatal", "msg": "failed to save", "error": "no space left on device"}, "no space left on device"),
+        ({"msg": "Failed to watch", "err": FORBIDDEN, "type": "x"}, FORBIDDEN),
+    ],
+)
+def test_an_error_alone_has_a_timeline(tmp_path, fields, quoted):
+    result = saved(tmp_path, {"a": [(1, fields)]}, log_fields)
+    assert result.verdict is Verdict.UNKNOWN
+    assert [(lane.name, mark.error) for lane in result.details.incident.lanes for mark in lane.marks] == [("a", quoted)]
+
+
+@pytest.mark.parametrize("text", ["alarm disarmed alarm=NOSPACE", "GET /health?exclude=NOSPACE", "shop: connection refused"])
+def test_other_lines_are_no_errors_of_a_control_plane(tmp_path, text):
+    assert saved(tmp_path, {"a": [(1, text)]}).verdict is Verdict.INVALID
+
+
+def test_errors_change_no_verdict(tmp_path):
+    logs = handover((25, TIMES_OUT), (70, EXPIRED)) | {"api": [(1, FORBIDDEN)]}
+    assert saved(tmp_path, logs, klog).details.properties == {"one_active_leader": Verdict.HOLDS}
+
+
+@pytest.mark.parametrize(
+    ("logger", "text"),
+    [
+        (log_elsewhere, f'"Failed to update lease" err={json.dumps(REFUSED)}'),
+        (log_elsewhere, f'"Failed to ensure lease exists, will retry" err={json.dumps(REFUSED)} interval="7s"'),
+        (log_elsewhere, f"failed to update node lease, error: {REFUSED}"),
+        (log_elsewhere, f"failed to ensure node lease exists, will retry in 7s, error: {REFUSED}"),
+        (log_fields, {"msg": "Failed to update lease", "err": REFUSED}),
+    ],
+    ids=range(5),
+)
+def test_a_heartbeat_is_no_election(tmp_path, logger, text):
+    result = saved(tmp_path, {"kubelet": [(second, text) for second in (0, 7, 14, 21)]}, logger)
+    [lane] = result.details.incident.lanes
+    assert not lane.bands
+    assert (lane.marks[0].what, lane.marks[0].error) == ("kubelet cannot renew its heartbeat (4 times in 21.0 s)", REFUSED)
+
+
+@pytest.mark.parametrize("wrapper", ["file", "journal"])
+@pytest.mark.parametrize("second_win", [wins(5, "b", 8), follows(5, "b", "c", 8)], ids=["own", "witnessed"])
+@pytest.mark.parametrize(
+    ("ids", "verdict"), [(("", ""), "unknown"), (("c1", ""), "unknown"), (("c1", "c1"), "violated"), (("c1", "c2"), "holds")]
+)
+def test_two_leaders_of_a_term_hold_only_with_two_cluster_ids(tmp_path, wrapper, second_win, ids, verdict):
+    a, b = (start(0, member, 7, id_) if id_ else [] for member, id_ in zip("ab", ids, strict=True))
+    result = saved(tmp_path, {"cp-a": [*a, *wins(4, "a", 8)], "cp-b": [*b, *second_win]}, wrapper=wrapper)
+    assert result.verdict == verdict
+    assert ("term 8" in format_incident_report(result)[0]) == (verdict != "holds")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seconds", [0, 1])
+def test_the_work_grows_linearly_with_the_terms(tmp_path_factory, seconds):
+    def count_work(terms):
+        texts = ("a became candidate", "raft.node: a lost leader b", "raft.node: a elected leader b")
+        lines = [(40 + term * seconds, f"{text} at term {term}") for term in range(4, terms) for text in texts]
+        folder = saved(tmp_path_factory.mktemp("logs"), cluster(a=lines)).subject
+        return count_lines(lambda: check_file(folder, None, Limits()))
+
+    assert count_work(404) < 4.2 * count_work(104)
+
+
+def make_request(second, verb, name, node, code=200):
+    time = iso(BEGIN + timedelta(seconds=second))
+    metadata = {"name": name, "namespace": "shop", "uid": name, "resourceVersion": str(second)}
+    metadata["labels"] = {"pod-template-hash": "5d"}
+    metadata["ownerReferences"] = [{"kind": "ReplicaSet", "name": name[:-2], "uid": "r", "controller": True}]
+    event = {"auditID": str(second), "stage": "ResponseComplete", "verb": verb, "requestURI": "/", "level": "RequestResponse"}
+    event |= {"user": {"username": "ann"}, "userAgent": "mover/v1", "sourceIPs": ["192.0.2.1"]}
+    event |= {"requestReceivedTimestamp": time, "stageTimestamp": time}
+    event["objectRef"] = {"resource": "pods", "namespace": "shop", "name": name, "apiVersion": "v1"}
+    if code >= 400:
+        return event | {"responseStatus": {"code": code, "message": FORBIDDEN}}
+    pod = {"kind": "Pod", "apiVersion": "v1", "metadata": metadata, "spec": {"nodeName": node}}
+    return event | {"responseStatus": {"code": code}, "responseObject": pod}
+
+
+MOVED = [
+    make_request(1, "create", "web-5d-a", "n1", 201),
+    make_request(2, "create", "web-5d-b", "n1", 201),
+    make_request(3, "create", "web-cache-5d-a", "n1", 201),
+    make_request(4, "patch", "web-5d-a", "n2"),
+]
+AUDIT_FORMS = {
+    "plain": lambda events: "".join(f"{json.dumps(event)}\n" for event in events),
+    "prefixed": lambda events: "".join(f"cp-1 {json.dumps(event)}\n" for event in events),
+    "CloudWatch": lambda events: json.dumps({"events": [{"message": json.dumps(event)} for event in events]}, indent=2),
+}
+
+
+def check_audit_log(folder, events, form="plain"):
+    (folder / "audit.log").write_text(AUDIT_FORMS[form](events))
+    return check_file(str(folder / "audit.log"), None, Limits())
+
+
+@pytest.mark.parametrize("form", AUDIT_FORMS)
+def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(tmp_path, form):
+    axis = build_time_axis(check_audit_log(tmp_path, MOVED, form))
+    lanes = {lane["name"]: [mark["kind"] for mark in lane["marks"]] for lane in axis["lanes"]}
+    assert lanes == {name: ["drawn", "drawn", "wrong"] for name in ("mover at 192.0.2.1", "Deployment shop/web")}
+    assert axis["sentences"][0]["diff"] == ["@@ from resourceVersion 1 to 4", '- spec.nodeName: "n1"', '+ spec.nodeName: "n2"']
+    assert axis["summary"][1:] == ["This affects Deployment shop/web.", "The logs state no cause."]
+    assert not axis["texts"]
+
+
+def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
+    result = check_audit_log(tmp_path, MOVED)
+    (tmp_path / "audit.log").unlink()
+    assert format_incident_report(result)[0].startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
+
+
+def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
+    result = check_audit_log(tmp_path, [make_request(second, "patch", "web-5d-a", "", 403) for second in (1, 2)])
+    what, _, why = format_incident_report(result)[:3]
+    assert what == "At 23:59:31 UTC, ann cannot patch pods shop/web-5d-a: 403 Forbidden (2 such responses in 1.0 s)."
+    assert FORBIDDEN in why
+
+
+def test_a_diff_follows_the_names_of_items_and_hides_secrets():
+    before = {"containers": [{"name": "web", "image": "a"}], "metadata": {"resourceVersion": "1"}}
+    after = {"containers": [{"name": "proxy", "image": "b"}, *before["containers"]], "metadata": {"resourceVersion": "2"}}
+    assert diff_objects(before, after) == ['+ containers[proxy].image: "b"']
+    assert diff_objects({}, {"data": {"key": "c2VjcmV0"}}, is_secret=True) == ["+ data.key: (hidden)"]
+
+
+@pytest.mark.long
+def test_an_error_stays_text(tmp_path):
+    pytest.importorskip("jinja2")
+    result = saved(tmp_path, {"a": [(1, "</script><img>\x07")]}, LEASE_ERRORS["text"])
+    write_report(page := BytesIO(), [result])
+    assert b"<img" not in page.getvalue()
+    assert b"&lt;img&gt;" in page.getvalue()
+    assert "\x07" not in "".join(format_incident_report(result))
