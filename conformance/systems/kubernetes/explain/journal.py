@@ -17,12 +17,15 @@ from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.bodies import PROTOBUF, content_type
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import parse_protobuf
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.release import Release
 
+STRATEGIES = {(kind.api_version, kind.name): kind.strategy for kind in KINDS}
+"""They convert stored objects into what clients see."""
 TICK_S = 1e-5
 """Calls are at least so far apart, so that their times have the order of the journal."""
 FAILED = 499
@@ -57,6 +60,8 @@ def _merge(call: Call, changes: Iterable[Call]) -> list[Call]:
 
 def _convert_change(place: int, write: Write) -> Iterator[Call]:
     value = write.value
+    if strategy := STRATEGIES.get((value["apiVersion"], value["kind"])):
+        value = strategy.served(value)
     method = "POST" if write.creates else "PUT"
     if write.new is None:
         method = "DELETE"

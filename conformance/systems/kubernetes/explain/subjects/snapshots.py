@@ -22,11 +22,18 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PODS, Object
 from kubeproof.impl.client.view import Key, View, by_namespace, by_node
 from kubeproof.impl.controllers.kinds import STORED
-from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo, Snapshot
+from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo, Profile, Snapshot
+from kubeproof.impl.scheduler.framework.explanation import all_rejections
+from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.claims import SELECTED_NODE, all_claim_names
 
 RESOURCES = {kind.resource.plural: kind.resource for kind in STORED}
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+NODE_FILTERS = Profile.of(
+    plugin
+    for plugin in DEFAULT_PROFILE.filter
+    if plugin.name in ("NodeUnschedulable", "TaintToleration", "NodeAffinity", "NodeResourcesFit")
+)
 SUBSETS_MAX = 32
 """So many sets of assumed pods are tried for one view."""
 ASSUMED_S = 30
@@ -55,6 +62,13 @@ class Decisions:
             elif call.sender == SCHEDULER and call.method == "PUT":
                 self.reservations.setdefault(find_reserved_claim(call), []).append(call)
         self._times = sorted(call.began for calls in self.bindings.values() for call in calls)
+        self._pods: dict[int, PodInfo] = {}
+
+    def parse_pod(self, value: Object) -> PodInfo:
+        """Return the same PodInfo for each use of a version, since plugins remember in it what they have computed."""
+        if id(value) not in self._pods:
+            self._pods[id(value)] = PodInfo(value)
+        return self._pods[id(value)]
 
     def count_bindings(self, since: float, until: float) -> int:
         """Return how many bindings have arrived between two times."""
@@ -96,44 +110,58 @@ def digest_node(node: Object) -> object:
 def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[Snapshot]:
     """Yield the snapshots for a decision about a pod, the likeliest first. With `node`, they need only tell if it fits there."""
     view = attempt.view
-    if node and not _depends_on_domains(pod):
+    parse = index_decisions(view.store).parse_pod
+    scopes = _list_scopes(pod)
+    if node and not scopes:
         # Further pods cannot make room, so assumptions do not matter.
-        yield _read_neighbourhood(attempt, pod, node)
+        pods = {other.key: other for other in map(parse, _read_pods(view, pod, [node])) if other.node_name}
+        names = dict.fromkeys([node, *[other.node_name for other in pods.values()]])
+        yield _make_snapshot(attempt, filter(None, [view.get(NODES, Key("", name)) for name in names]), pods.values())
         return
     nodes = view.all(NODES)
-    pods = [PodInfo(value) for value in view.all(PODS)]
-    waiting = [other for other in pods if not other.node_name and other.key != pod.key]
+    values = _read_pods(view, pod, [node] if node else ["", *_list_possible_nodes(pod, nodes)])
+    for namespace in scopes:
+        values += view.select(PODS, by_namespace, namespace) if namespace else view.all(PODS)
+    pods = {other.key: other for other in map(parse, values)}
+    waiting = [other for other in pods.values() if not other.node_name and other.key != pod.key]
     assumptions = sorted(filter(None, [_find_assumption(attempt, other) for other in waiting]))
     for assumed in _list_subsets(assumptions, node):
         places = {assumption.pod: assumption.node for assumption in assumed}
-        yield _make_snapshot(attempt, nodes, [_assume(other, places.get(other.key)) for other in pods])
+        yield _make_snapshot(attempt, nodes, [_assume(other, places.get(key)) for key, other in pods.items()])
 
 
-def _depends_on_domains(pod: PodInfo) -> bool:
-    """Whether the pod has a requirement about the pods of other nodes."""
-    constraints = pod.spec.get("topologySpreadConstraints") or ()
-    if any(constraint["whenUnsatisfiable"] == "DoNotSchedule" for constraint in constraints):
-        return True
-    return any(at(pod.spec, "affinity", kind, REQUIRED) for kind in ("podAffinity", "podAntiAffinity"))
+def _list_scopes(pod: PodInfo) -> list[str]:
+    """Return the namespaces whose pods a pod's requirements count on all nodes. "" stands for all namespaces."""
+    terms = [term for kind in ("podAffinity", "podAntiAffinity") for term in items(pod.spec, "affinity", kind, REQUIRED)]
+    terms += [term for term in items(pod.spec, "topologySpreadConstraints") if term["whenUnsatisfiable"] == "DoNotSchedule"]
+    return sorted({_find_scope(term, pod.namespace) for term in terms})
 
 
-def _read_neighbourhood(attempt: Attempt, pod: PodInfo, node: str) -> Snapshot:
-    """Return a snapshot of one node, and of the pods elsewhere that may repel a pod or hold its claims."""
-    view = attempt.view
-    values = [*view.select(PODS, by_node, node), *view.select(PODS, _index_repelling, pod.namespace)]
-    values += view.select(PODS, _index_repelling, "")
+def _find_scope(term: Object, namespace: str) -> str:
+    return "" if term.keys() & {"namespaces", "namespaceSelector"} else namespace
+
+
+def _list_possible_nodes(pod: PodInfo, nodes: Iterable[Object]) -> list[str]:
+    """Return the nodes on which a pod would fit if they were empty. The pods of the others do not affect the decision."""
+    empty = Snapshot.of([ObjectInfo(node) for node in nodes])
+    rejections = all_rejections(NODE_FILTERS, pod, empty)
+    return [name for name in empty.nodes if name not in rejections or name == pod.nominated_node]
+
+
+def _read_pods(view: View, pod: PodInfo, nodes: Iterable[str]) -> list[Object]:
+    """Return the pods of some nodes, and those anywhere that may repel a pod or hold its claims."""
+    values = [value for node in nodes for value in view.select(PODS, by_node, node)]
+    for scope in (pod.namespace, ""):
+        values += view.select(PODS, _index_repelling, scope)
     for claim in all_claim_names(pod):
         values += view.select(PODS, index_by_claim, (pod.namespace, claim))
-    pods = {other.key: other for other in map(PodInfo, values) if other.node_name}
-    names = dict.fromkeys([node, *[other.node_name for other in pods.values()]])
-    nodes = [view.get(NODES, Key("", name)) for name in names]
-    return _make_snapshot(attempt, filter(None, nodes), pods.values())
+    return values
 
 
 def _index_repelling(pod: Object) -> Iterable[Hashable]:
     """Index pods with a required anti-affinity by their namespace, or by "" if it reaches into others."""
     for term in at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED) or ():
-        yield "" if term.keys() & {"namespaces", "namespaceSelector"} else pod["metadata"]["namespace"]
+        yield _find_scope(term, pod["metadata"]["namespace"])
 
 
 def index_by_claim(pod: Object) -> Iterable[Hashable]:
