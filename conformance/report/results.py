@@ -188,6 +188,13 @@ def format_check_result(result: Result, *, all_violations: bool = False) -> list
     for hazard in (details.former_leaders or [])[:SHOWN_MAX]:
         [write] = hazard.evidence
         lines.append(make_printable(f"{INDENT}hazard: {write.file}:{write.line}: {hazard.property}: {hazard.message}"))
+    for suspect in (details.unconfirmed or [])[:SHOWN_MAX]:
+        [write] = suspect.evidence
+        lines.append(make_printable(f"{INDENT}unconfirmed: {write.file}:{write.line}: {suspect.property}: {suspect.message}"))
+        lines.append(make_printable(f"{INDENT}  {write.what}"))
+    if details.provider and details.not_judged:
+        advice = "to check more, run `kubeproof record kubernetes --all-fields`, and add the audit log of that time"
+        lines.append(f"{INDENT}the audit policy of {details.provider} is fixed: {advice}")
     for rule, names in (details.audit_rules or {}).items():
         lines.append(f"{INDENT}audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
     return lines

@@ -134,6 +134,10 @@ class CheckDetails(RejectionDetails):
     """The timeline of those logs."""
     audit_rules: dict[str, list[str]] | UnsetType = UNSET
     """Each rule that the audit policy lacks, with the properties that need it."""
+    provider: str | UnsetType = UNSET
+    """EKS, GKE or AKS, if the logs are of such a cluster. Its audit policy is fixed, so `audit_rules` is empty."""
+    unconfirmed: list[PropertyViolation] | UnsetType = UNSET
+    """Writes that break a rule unless the logs lack something, which their evidence names. They make the rule `unknown`."""
     former_leaders: list[PropertyViolation] | UnsetType = UNSET
     """Writes of former leaders that break a rule. Kubernetes allows them, so they are no violations."""
     cache_lag_s: int | float | UnsetType | None = UNSET

@@ -74,12 +74,20 @@ _ADVICE = {
     "one_vote_per_term": _DISK,
     "durable_state": _DISK,
 }
+_FOR_ANY_USER = frozenset({"bind_within_capacity", "bind_to_existing_node", "write_takes_effect", "unique_cluster_ip"})
+"""The advice on these needs no access to the control plane."""
+_OF_ANY_ELECTOR = frozenset({"one_active_leader", "release_only_own", "lease_takeover_after_expiry", "lease_transitions_counted"})
+"""These may also be about the user's own operators."""
 
 
-def get_advice(property_: str) -> str:
-    """Return the advice for the id of a violated property."""
+def get_advice(property_: str, provider: str = "") -> str:
+    """Return the advice for the id of a violated property. The control plane may be managed by a `provider`."""
     if rule := load_all_rules().get(property_):
         return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} See {rule.source}"
-    if property_ in _ADVICE:
-        return _ADVICE[property_]
-    return _WATCH if property_.startswith("watch_") else _STORE
+    advice = _ADVICE.get(property_, _WATCH if property_.startswith("watch_") else _STORE)
+    if not provider or property_ in _FOR_ANY_USER:
+        return advice
+    if property_ in _OF_ANY_ELECTOR:
+        return f"{advice} If {provider} runs this component, send these lines to its support."
+    verdict, _, _ = advice.partition(". ")
+    return f"{verdict}. {provider} runs this control plane, so send these lines to its support."

@@ -1,7 +1,8 @@
 """The last stage of the log checker: turns the findings of the rules into the result of `kubeproof check`.
 
 A property is `violated` if a rule has proven that, and `holds` only if a comparison was made that could have failed. Otherwise
-it is listed as unchecked, with what the logs lack. The result also gets the verdicts from ordinary logs (ordinary.py), the
+it is listed as unchecked, with what the logs lack, or is `unknown` if a write seems to break it.
+The result also gets the verdicts from ordinary logs (ordinary.py), the
 incident timeline, advice on each violation, and suggestions for the audit policy.
 """
 
@@ -10,6 +11,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from msgspec import UNSET
+
 from kubeproof.conformance.run.details.check import CheckDetails, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.format import TraceVerdicts, Violation
@@ -17,7 +20,8 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, PROPERTIES, Finding, Property
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT, ONE_LEADER, PROPERTIES, Finding, Property
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_users
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import leases
@@ -37,6 +41,8 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         tenures[tenure.lease].append(tenure)
     timeline = Timeline()
     result = _decide_properties(checker, files)
+    unconfirmed = _list_unconfirmed(checker, files)
+    result = _add_unknown(result, unconfirmed)
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
@@ -56,11 +62,12 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     policy_rules = suggest_policy_rules(result.not_judged, with_bodies) if files.have_audit_log else {}
     # A policy that logs some writes without bodies logs all others, too. So a kind without writes has had none.
     may_omit = files.have_audit_log and not audited.without_bodies
-    unchecked = [rule for rule in controllers.rules if rule.id in result.not_judged]
+    unchecked = [rule for rule in controllers.rules if rule.id in result.not_judged or rule.id in controllers.unconfirmed]
     policy_rules |= suggest_policy_for_controllers(
         [rule for rule in unchecked if may_omit or controllers.has_skipped(rule)], with_bodies
     )
 
+    provider = audited.provider or recognize_users(actor.user for actor in checker.context.processes.actors)
     is_lag_assumed = any(rule.id in result.properties for rule in controllers.rules)
     hazards = [
         PropertyViolation(
@@ -71,11 +78,13 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         for id_, sentence, place in controllers.hazards
     ]
     return result._replace(
-        violations=[violation._replace(advice=get_advice(violation.property)) for violation in result.violations],
+        violations=[violation._replace(advice=get_advice(violation.property, provider)) for violation in result.violations],
         details=CheckDetails(
             leaders=leaders,
             incident=timeline.build_incident(files.paths),
-            audit_rules=policy_rules,
+            audit_rules={} if provider else policy_rules,
+            provider=provider or UNSET,
+            unconfirmed=unconfirmed,
             former_leaders=hazards,
             cache_lag_s=controllers.lag_s if is_lag_assumed else None,
         ),
@@ -122,6 +131,32 @@ def _decide_properties(checker: LogChecker, files: Sources) -> TraceVerdicts:
     violations = [_build_violation(property_, finding, files) for property_ in checked for finding in found[property_.id]]
     remark = "; ".join([*files.remarks, *_describe_limits(checker)])
     return TraceVerdicts(files.events, verdicts, violations, remark=remark, not_judged=unchecked)
+
+
+def _list_unconfirmed(checker: LogChecker, files: Sources) -> list[PropertyViolation]:
+    """Return the first writes that break each rule unless the logs lack something, which their evidence names."""
+    return [
+        PropertyViolation(id_, suspect.sentence, [Evidence(*files.locate(suspect.place), suspect.doubt)])
+        for id_, suspects in checker.controllers.unconfirmed.items()
+        if checker.history.went_back_at is None
+        for suspect in suspects[:KEPT]
+    ]
+
+
+def _add_unknown(result: TraceVerdicts, unconfirmed: Sequence[PropertyViolation]) -> TraceVerdicts:
+    """Make each rule with an unconfirmed write `unknown`, unless another write violates it."""
+    undecided = [write for write in unconfirmed if result.properties.get(write.property) is not Verdict.VIOLATED]
+    if not undecided:
+        return result
+    verdicts = {write.property: Verdict.UNKNOWN for write in undecided}
+    first = undecided[0]
+    [line] = first.evidence
+    remark = "" if result.violations else f"{line.file}:{line.line} may violate {first.property}: {first.message}"
+    return result._replace(
+        properties={**result.properties, **verdicts},
+        not_judged={id_: why for id_, why in result.not_judged.items() if id_ not in verdicts},
+        remark="; ".join(filter(None, (remark, result.remark))),
+    )
 
 
 def _explain_unchecked(property_: Property, checker: LogChecker) -> str:

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from itertools import takewhile
 from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -55,6 +56,8 @@ class History:
     """Whether writes do not reach the watch cache of the API server."""
     skew_s: float = 0.0
     """The most by which `now` may differ from the clock of an actor, or from the time at which it decided to write."""
+    has_lag: bool = False
+    """Whether `observed` rests on an assumed lag, instead of knowledge of the caches."""
     count: int = 0
     """The number of the present state."""
     observed: int = 0
@@ -94,6 +97,7 @@ class History:
         while len(versions) > 1 and (versions[0].write.time <= time or len(versions) > kept_max):
             self.store.forget(versions.popleft())
         self.observed = self.read = self.count - len(versions)
+        self.has_lag = self.observed > 0
 
     def copy(self, **parts: Any) -> History:
         """Return an independent copy of the history, in which `parts` replace the fields with the same names."""
@@ -146,7 +150,7 @@ class History:
         """Return the versions of an object that a cache may have, the oldest first."""
         key = self.store.keys.get((kind, its_uid))
         if key is None:
-            self.store.require(kind)
+            self.store.require_absence(kind)
             return []
         self.store.require_object(kind, key)
         values = [version.write.new for version in self._iter_cached(self.store.latest[kind][key])]
@@ -159,7 +163,7 @@ class History:
         write, which sets observedGeneration. Jobs and CronJobs lack that field.
         """
         kind = WORKLOADS.get(write.actor)
-        if kind is None or kind.endswith("jobs") or len(self._versions) == self.count:
+        if kind is None or kind.endswith("jobs") or not self.has_lag:
             return False
         owner = uid(write.value) if write.kind == kind else controller(write.value)
         if (kind, owner) not in self.store.keys:
@@ -203,7 +207,12 @@ class History:
             writes = [version.write for version in versions if version.number > self.observed]
             return [write for write in writes if owner in (controller(write.old), controller(write.new))]
         self.store.require(kind)
-        return [version.write for version in self._versions if version.write.kind == kind and version.number > self.observed]
+        return self.list_known_writes(kind)
+
+    def list_known_writes(self, kind: str) -> list[Write]:
+        """Return those recent writes of a kind that the history has. The caller must also query the objects that matter to it."""
+        recent = takewhile(lambda version: version.number > self.observed, reversed(self._versions))
+        return [version.write for version in recent if version.write.kind == kind][::-1]
 
     @property
     def writes(self) -> list[Write]:

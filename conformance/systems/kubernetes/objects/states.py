@@ -19,11 +19,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     HOSTNAME,
     REQUIRED,
     Object,
+    at,
     controller,
     finalizers,
     has,
     has_ended,
     items,
+    labels,
     name,
     namespace,
     node_of,
@@ -38,7 +40,11 @@ Key = tuple[str, str]
 IN, OF, ON = "in", "of", "on"
 """The indexes of objects: by the name of their namespace, the UID of each owner, and the name of their node."""
 REPELS = "repels"
-"""The index of bound pods with a required anti-affinity: by their node, and under "" if it is for a larger domain."""
+"""The index of bound pods with a required anti-affinity: by their node, or for a larger domain by the pods that
+they keep away: their namespace or "", and their matchLabels.
+"""
+LABELLED = "labelled"
+"""The index of pods by their namespace and each of their labels."""
 UNSETTLED = "unsettled"
 """The index of a Job's pods that are unfinished or have a finalizer. The Job may have thousands of finished ones."""
 
@@ -74,9 +80,17 @@ class Store:
         """By kind, index and value, the objects that have that value in any of their versions."""
         self.active: Counter[tuple[str, bool]] = Counter()
         """The present number of active pods, by their controller and whether they are ready."""
+        self.repelled_keys: dict[tuple[str, ...], None] = {}
+        """The keys of the matchLabels in the index REPELS. Many workloads use the same few."""
 
-    def require(self, kind: str, index: str = "", value: str = "") -> None:
-        """Raise Unrecorded unless all objects of a kind are known, or all that an index has under a value."""
+    def require(self, kind: str, index: str = "", value: str = "", among: Mapping[Key, object] | None = None) -> None:
+        """Raise Unrecorded unless all objects of a kind are known, or all that an index has under a value.
+
+        Of the known ones, the query reads only those `among` some keys, if these are given.
+        """
+
+    def require_absence(self, kind: str, key: Key | None = None) -> None:
+        """Raise Unrecorded unless an object that was not found is certainly absent. Without a key, it may have any."""
 
     def require_object(self, kind: str, key: Key) -> None:
         """Raise Unrecorded unless the versions of an object are known."""
@@ -94,6 +108,7 @@ class Store:
             version.traits = (
                 metadata.get("uid"),
                 metadata.get("ownerReferences"),
+                metadata.get("labels"),
                 node_of(new),
                 is_running or bool(metadata.get("finalizers")),
             )
@@ -113,6 +128,8 @@ class Store:
 
     def _index(self, version: Version, value: Object) -> None:
         version.entries = _compute_index_entries(version.write.kind, value)
+        if version.write.kind == "pods" and node_of(value):
+            self.repelled_keys |= {keys: None for _, keys, _ in _list_repelled(value)}
         self.keys[version.write.kind, uid(value)] = version.key
         for entry in version.entries:
             self.index.setdefault(entry, {})[version.key] = None
@@ -160,16 +177,27 @@ def iter_version_chain(version: Version | None) -> Iterator[Version]:
 def _compute_index_entries(kind: str, value: Object) -> set[Hashable]:
     entries: set[Hashable] = {(kind, OF, owner["uid"]) for owner in owners(value)}
     entries.add((kind, IN, namespace(value)))
+    if kind == "pods":
+        entries.update((kind, LABELLED, namespace(value), label) for label in labels(value).items())
     if node := node_of(value):
         entries.add((kind, ON, node))
         terms = items(value, "spec", "affinity", "podAntiAffinity", REQUIRED) if kind == "pods" else []
-        if terms:
+        if any(term["topologyKey"] == HOSTNAME for term in terms):
             entries.add((kind, REPELS, node))
-        if any(term["topologyKey"] != HOSTNAME for term in terms):
-            entries.add((kind, REPELS, ""))
+        if terms:
+            entries.update((kind, REPELS, *repelled) for repelled in _list_repelled(value))
     if _is_unsettled(kind, value) and any(owner["kind"] == "Job" for owner in owners(value)):
         entries.add((kind, UNSETTLED, controller(value)))
     return entries
+
+
+def _list_repelled(pod: Object) -> Iterator[tuple[str, tuple[str, ...], tuple[str, ...]]]:
+    """Yield whom a pod keeps out of a domain beyond its node: a namespace or "", and the keys and values of matchLabels."""
+    for term in items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED):
+        if term["topologyKey"] != HOSTNAME:
+            wanted = at(term, "labelSelector", "matchLabels") or {}
+            is_local = "namespaceSelector" not in term and not term.get("namespaces")
+            yield namespace(pod) if is_local else "", (*wanted,), (*wanted.values(),)
 
 
 def _is_unsettled(kind: str, value: Object) -> bool:
@@ -201,14 +229,14 @@ class Objects:
         """Return the object with a name. The namespace does not matter for kinds that have none."""
         value = self._look_up(kind, (its_namespace, its_name)) or self._look_up(kind, ("", its_name))
         if value is None:
-            self._store.require(kind, IN, its_namespace)
+            self._store.require_absence(kind, (its_namespace, its_name))
         return value
 
     def get_by_uid(self, kind: str, its_uid: str) -> Object | None:
         """Return the object with a UID."""
         key = self._store.keys.get((kind, its_uid))
         if key is None:
-            self._store.require(kind)
+            self._store.require_absence(kind)
         value = key and self._look_up(kind, key)
         return value if value and uid(value) == its_uid else None
 
@@ -237,14 +265,32 @@ class Objects:
         """Return the objects of a kind whose `spec.nodeName` is a node."""
         return [value for value in self._select(kind, ON, node) if node_of(value) == node]
 
-    def list_anti_affinity_pods(self) -> list[Object]:
-        """Return the pods whose required anti-affinity reaches beyond their node, and perhaps others."""
-        return self._select("pods", REPELS, "")
+    def list_labelled_pods(self, its_namespace: str | None, selector: Object | None) -> list[Object]:
+        """Return the pods that have the matchLabels of a selector, in one namespace or in all."""
+        wanted = (at(selector, "matchLabels") or {}).items()
+        if its_namespace is None or not wanted:
+            pods = self.all("pods", its_namespace)
+        else:
+            keys = min((self._store.index.get(("pods", LABELLED, its_namespace, label), {}) for label in wanted), key=len)
+            self._store.require("pods", IN, its_namespace, keys)
+            pods = [pod for pod in self._read("pods", keys) if namespace(pod) == its_namespace]
+        return [pod for pod in pods if wanted <= labels(pod).items()]
+
+    def list_anti_affinity_pods(self, pod: Object) -> list[Object]:
+        """Return the pods whose required anti-affinity keeps a pod out of more than their node, and perhaps others."""
+        found: dict[Key, None] = {}
+        for keys in self._store.repelled_keys:
+            values = tuple(map(labels(pod).get, keys))
+            for scope in "", namespace(pod):
+                found |= self._store.index.get(("pods", REPELS, scope, keys, values), {})
+        self._store.require("pods", among=found)
+        return self._read("pods", found)
 
     def list_anti_affinity_pods_on_node(self, node: str) -> list[Object]:
-        """Return the pods of a node that have a required anti-affinity, and perhaps others of that node."""
-        self._store.require("pods", ON, node)
-        pods = self._read("pods", self._store.index.get(("pods", REPELS, node), ()))
+        """Return the pods of a node whose required anti-affinity is for their host, and perhaps others of that node."""
+        keys = self._store.index.get(("pods", REPELS, node), {})
+        self._store.require("pods", ON, node, keys)
+        pods = self._read("pods", keys)
         return [pod for pod in pods if node_of(pod) == node]
 
     def list_in_namespace(self, its_namespace: str) -> list[Object]:

@@ -451,7 +451,7 @@ def _find_twins(pod: Object, pods: list[Object]) -> list[Object]:
     return [other for other in pods if get_target_node(other) == node and uid(other) != uid(pod) and not has_ended(other)]
 
 
-@on_daemon(when=CREATES)
+@on_daemon(when=CREATES, monotone="pods")
 def one_daemon_per_node(write: Write, history: History) -> Finding:
     """A DaemonSet creates a pod for a node that suits it and has none, not even one that terminates. With maxSurge, so many
     nodes may have a new pod with an available old one. Otherwise two agents contend for one node."""

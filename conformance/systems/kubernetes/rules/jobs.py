@@ -46,7 +46,7 @@ LONG_PASS = 20
 """With this many recent creations, the client's rate limit may have stretched one reconcile beyond the informer lag."""
 PAGE = "concepts/workloads/controllers/job/"
 CRON_PAGE = "concepts/workloads/controllers/cron-jobs/"
-on_start = partial(on, "pods", by=JOB_CONTROLLER, when=CREATES, reads="jobs")
+on_start = partial(on, "pods", by=JOB_CONTROLLER, when=CREATES, reads="jobs", monotone="pods")
 on_status = partial(on, "jobs", by=JOB_CONTROLLER, when=UPDATES, reads="pods")
 
 
@@ -282,7 +282,7 @@ def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
     return _check_start(write, history, check)
 
 
-@on_status(source=PAGE + "#job-tracking-with-finalizers")
+@on_status(source=PAGE + "#job-tracking-with-finalizers", monotone="pods")
 def jobs_end_as_counted(write: Write, history: History) -> Finding:
     """A Job counts only pods that have ended, each once, and finishes when no pod is active. Otherwise it ends with work
     undone."""
@@ -420,7 +420,7 @@ def _check_schedule(job: Object, due: float, cron_job: Object, history: History)
     return expect(spec.get("concurrencyPolicy", "Allow") == "Allow" or not active, "no active Job", ", ".join(active), cron_job)
 
 
-@on("jobs", by=CRON_JOB_CONTROLLER, when=CREATES, reads="cronjobs", source=CRON_PAGE + "#concurrency-policy")
+@on("jobs", by=CRON_JOB_CONTROLLER, when=CREATES, reads="cronjobs", source=CRON_PAGE + "#concurrency-policy", monotone="jobs")
 def schedules_are_kept(write: Write, history: History) -> Finding:
     """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
     only if it allows that. Otherwise runs overlap, or are repeated."""

@@ -315,7 +315,7 @@ def _assigns_range(write: Write) -> bool:
     return bool(items(write.new, "spec", "podCIDRs")) and not items(write.old, "spec", "podCIDRs")
 
 
-@on("nodes", by=(NODE_CONTROLLER, KUBELET), source=RANGES)
+@on("nodes", by=(NODE_CONTROLLER, KUBELET), source=RANGES, monotone="nodes")
 def ranges_are_disjoint(write: Write, history: History) -> Finding:
     """A node gets a range of pod addresses that overlaps with that of no other node. Otherwise two pods get one address."""
     if not _assigns_range(write):

@@ -112,7 +112,7 @@ def references_stay(write: Write, history: History) -> Finding:
     return expect(not live_owners, "to lose only deleted owners", _name_all(live_owners)) if lost else None
 
 
-@on_collection(when=(UPDATES, REMOVES))
+@on_collection(when=(UPDATES, REMOVES), monotone=("pods", *WORKLOADS.values()))
 def owners_wait_for_dependents(write: Write, history: History) -> Finding:
     """An owner that orphans its dependents stays until none names it. In the foreground it stays until none blocks it.
     Otherwise orphans are collected, or a deletion seems complete while pods still run."""
@@ -193,7 +193,7 @@ def pods_leave_namespaces_first(write: Write, history: History) -> Finding:
     return expect(not pods, "no pods in the namespace", _name_all(pods))
 
 
-@on("namespaces", by=NAMESPACES, when=(UPDATES, REMOVES), source=EMPTYING)
+@on("namespaces", by=NAMESPACES, when=(UPDATES, REMOVES), source=EMPTYING, monotone=("pods", *WORKLOADS.values()))
 def namespaces_end_empty(write: Write, history: History) -> Finding:
     """The namespace controller removes its finalizer only from an empty namespace. Otherwise the next namespace of that name
     inherits the objects."""

@@ -10,8 +10,9 @@ state and in every cache that the scheduler could have had.
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Callable, ItemsView, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial, reduce, wraps
 from typing import NamedTuple
 
@@ -84,12 +85,14 @@ class SchedulerCache(NamedTuple):
 
     def find_peers(self, pod: Object, term: Object) -> list[Object]:
         """Return the other bound pods that an affinity term or a spread constraint of a pod selects."""
-        namespaces = [None] if "namespaceSelector" in term else term.get("namespaces") or [namespace(pod)]
-        # Comparing matchLabels is cheap, and rules out most pods before the full test.
-        wanted = (at(term, "labelSelector", "matchLabels") or {}).items()
-        pods = (other for namespace_name in namespaces for other in self.pods.all("pods", namespace_name))
-        others = [other for other in pods if wanted <= (other["metadata"].get("labels") or {}).items()]
+        others = _list_candidates(term, pod, self.pods)
         return [other for other in _select_placed(others, pod) if _matches(term, pod, other, self.objects)]
+
+
+def _list_candidates(term: Object, pod: Object, objects: Objects) -> list[Object]:
+    """Return the pods with the namespaces and matchLabels of a pod's term. That rules out most before the full test."""
+    namespaces = [None] if "namespaceSelector" in term else term.get("namespaces") or [namespace(pod)]
+    return [other for within in namespaces for other in objects.list_labelled_pods(within, term.get("labelSelector"))]
 
 
 def _select_placed(pods: Iterable[Object], besides: Object) -> list[Object]:
@@ -108,7 +111,7 @@ Filter = Callable[[Object, Object, SchedulerCache], Finding]
 FILTERS: dict[Rule, Filter] = {}
 
 
-def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filter], Rule]:
+def _filter(source: str, *reads: str, is_mutual: bool = False, monotone: Collection[str] = ()) -> Callable[[Filter], Rule]:
     """Declare that each binding passes a filter. If it `is_mutual`, it does not matter which of two pods was placed first."""
 
     def declare(check: Filter) -> Rule:
@@ -135,7 +138,7 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
                         return True
             return finding
 
-        rule = on_binding(reads=("nodes", "namespaces", *reads), source=source)(holds)
+        rule = on_binding(reads=("nodes", "namespaces", *reads), monotone=monotone, source=source)(holds)
         FILTERS[rule] = check
         return rule
 
@@ -154,7 +157,7 @@ def _estimate_cache(pod: Object, history: History, *, is_mutual: bool) -> Schedu
     """Return the bounds of the scheduler's cache. It has its own bindings, even those that commit after that of this pod."""
     unknown = []
     versions = []
-    for write in history.list_recent_writes("pods"):
+    for write in history.list_known_writes("pods"):
         old = write.old
         new = write.value
         versions += [old or new, new]
@@ -167,7 +170,10 @@ def _estimate_cache(pod: Object, history: History, *, is_mutual: bool) -> Schedu
         if is_unknown:
             unknown.append(new)
     bound = {uid(version) for version in versions if node_of(version)}
-    candidates = [*history.objects.all("pods"), *versions] if history.skew_s and not is_mutual else []
+    candidates = []
+    if history.skew_s and not is_mutual:
+        terms = items(pod, "spec", "affinity", "podAffinity", REQUIRED) + items(pod, "spec", "topologySpreadConstraints")
+        candidates = [other for term in terms for other in _list_candidates(term, pod, history.objects)] + versions
     pending = [
         other for other in candidates if not node_of(other) and uid(other) not in bound and _is_for_scheduler(other, history)
     ]
@@ -177,7 +183,7 @@ def _estimate_cache(pod: Object, history: History, *, is_mutual: bool) -> Schedu
 # ---- the node alone
 
 
-@_filter(f"{ASSIGNMENT}#node-affinity")
+@_filter(f"{ASSIGNMENT}#node-affinity", is_mutual=True)
 def nodes_are_selected(pod: Object, node: Object, _cache: SchedulerCache) -> Finding:
     """A pod is bound to a node that its node selector and its required node affinity match.
     Otherwise it runs without the hardware or outside the zone that it needs."""
@@ -193,7 +199,7 @@ def list_blocking_taints(node: Object) -> list[Object]:
     return taints(node, "NoSchedule", "NoExecute") + cordon
 
 
-@_filter(f"{SCHEDULING}taint-and-toleration/")
+@_filter(f"{SCHEDULING}taint-and-toleration/", is_mutual=True)
 def taints_are_tolerated(pod: Object, node: Object, _cache: SchedulerCache) -> Finding:
     """A pod is bound to a node whose taints and cordon it tolerates. Otherwise no node can be reserved or drained."""
     for taint in list_blocking_taints(node):
@@ -239,7 +245,7 @@ def find_shared_ports(pod: Object, other: Object) -> list[str]:
     return [port for port, addresses in pairs if len(addresses) == 1 or EVERY_ADDRESS in addresses]
 
 
-@_filter("reference/scheduling/config/#scheduling-plugins", is_mutual=True)
+@_filter("reference/scheduling/config/#scheduling-plugins", is_mutual=True, monotone="pods")
 def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """No two pods of a node have the same host port. Otherwise one of them cannot start."""
     if not _list_host_ports(pod):
@@ -291,27 +297,17 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
 def _find_conflict_candidates(pod: Object, node: Object, cache: SchedulerCache) -> Iterator[Object]:
     """Yield the pods that may conflict with a pod by the anti-affinity of either. A host name is taken to identify one node."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
-    if terms:
+    if any(term["topologyKey"] == HOSTNAME for term in terms):
         yield from cache.find_neighbours(pod, node)
     else:
         yield from _select_placed(cache.pods.list_anti_affinity_pods_on_node(name(node)), pod)
     for term in terms:
         if term["topologyKey"] != HOSTNAME:
             yield from cache.find_peers(pod, term)
-    own = labels(pod).items()
-    repelling = cache.pods.list_anti_affinity_pods()
-    yield from _select_placed(
-        [other for other in repelling if any(wanted <= own for wanted in _list_anti_affinity_labels(other))], pod
-    )
+    yield from _select_placed(cache.pods.list_anti_affinity_pods(pod), pod)
 
 
-def _list_anti_affinity_labels(pod: Object) -> list[ItemsView[str, str]]:
-    """Return the matchLabels of each required anti-affinity term of a pod, for a cheap first test."""
-    terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
-    return [(at(term, "labelSelector", "matchLabels") or {}).items() for term in terms]
-
-
-@_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity", is_mutual=True)
+@_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity", is_mutual=True, monotone="pods")
 def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """No two pods are in the same topology domain if the required anti-affinity of either forbids it.
     Otherwise the failure of one domain takes both."""
@@ -417,7 +413,7 @@ def _reaches(node: Object, volume: Object) -> bool:
     )
 
 
-@_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, is_mutual=True)
+@_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, is_mutual=True, monotone="pods")
 def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
     """A pod's claims are bound to volumes that its node reaches, and no other pod has one that is for one pod.
     Otherwise the pod never starts."""
@@ -445,7 +441,7 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
     if not any("csi" in volume["spec"] for volume in own):
         return None
     others = _find_volumes(cache.find_neighbours(pod, node), cache.objects)
-    if (at(node, "status", "nodeInfo", "kubeletVersion") or "v1.32") >= "v1.32":  # Older schedulers do not read attachments.
+    if _are_attachments_counted(node):
         attached = [
             at(attachment, "spec", "source", "persistentVolumeName")
             for attachment in cache.objects.list_on_node(ATTACHMENTS, name(node))
@@ -458,6 +454,12 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
         if limit is not None and total > max(limit, len(before)):
             return Violation(f"at most {limit} volumes of {driver['name']}", total, node)
     return True
+
+
+def _are_attachments_counted(node: Object) -> bool:
+    """Whether the scheduler reads VolumeAttachments, as it does since 1.32. It is assumed to be as old as the kubelet."""
+    version = re.match(r"v?(\d+)\.(\d+)", at(node, "status", "nodeInfo", "kubeletVersion") or "")
+    return version is None or (int(version[1]), int(version[2])) >= (1, 32)
 
 
 def _collect_volume_handles(volumes: Iterable[Object], driver: Object) -> set[str]:

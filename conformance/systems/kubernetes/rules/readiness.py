@@ -43,7 +43,8 @@ def _covers(budget: Object, pod: Object) -> bool:
 
 def find_covered_pods(objects: Objects, budget: Object) -> list[Object]:
     """Return the pods that a disruption budget selects."""
-    return [pod for pod in objects.all("pods", namespace(budget)) if _covers(budget, pod)]
+    pods = objects.list_labelled_pods(namespace(budget), at(budget, "spec", "selector"))
+    return [pod for pod in pods if _covers(budget, pod)]
 
 
 def _find_workload(objects: Objects, value: Object) -> Object | None:
@@ -85,7 +86,7 @@ def _is_eviction(write: Write) -> bool:
 
 def _check_budget(budget: Object, history: History) -> Finding:
     """Check that enough pods are left, of those that the disruption controller may regard as healthy."""
-    writes = history.list_recent_writes("pods")
+    writes = history.list_known_writes("pods")
     pods = find_covered_pods(history.objects, budget) + [
         write.old for write in writes if write.old and _covers(budget, write.old)
     ]

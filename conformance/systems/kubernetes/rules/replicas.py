@@ -87,7 +87,7 @@ def knows_additions(write: Write, history: History) -> bool:
     return all(other.creates and other.actor == write.actor and other.is_acknowledged for other in additions)
 
 
-@on_replicas(when=CREATES)
+@on_replicas(when=CREATES, monotone="pods")
 def replicas_not_exceeded(write: Write, history: History) -> Finding:
     """A ReplicaSet creates a pod only if it has fewer than its replicas. Otherwise surplus pods take capacity and quota."""
     owner = controller(write.value)
@@ -259,7 +259,7 @@ def _list_possible_caches(write: Write, history: History) -> list[list[Object]]:
     return [*history.iter_recent_controlled("replicasets", controller(write.value), is_observed)]
 
 
-@on_rollout(source=PAGE + "#max-surge")
+@on_rollout(source=PAGE + "#max-surge", monotone="replicasets")
 def surge_is_kept(write: Write, history: History) -> Finding:
     """A Deployment enlarges its ReplicaSets to at most replicas + maxSurge together. Otherwise a rollout takes more capacity
     and quota than was planned."""
@@ -333,7 +333,7 @@ def enough_stay_available(write: Write, history: History) -> Finding:
     return expect(available >= least, f"at least {least} available pods", available, versions[-1])
 
 
-@on_rollout(reads=("deployments", "pods"), source=PAGE + "#recreate-deployment")
+@on_rollout(reads=("deployments", "pods"), source=PAGE + "#recreate-deployment", monotone=("replicasets", "pods"))
 def recreated_after_the_end(write: Write, history: History) -> Finding:
     """With the strategy Recreate, a ReplicaSet gets replicas only when all pods of other templates have terminated. Otherwise
     two versions run concurrently."""

@@ -99,7 +99,8 @@ class Rule(NamedTuple):
     """A guarantee of Kubernetes as a function. Its docstring has the guarantee, and from "Otherwise" on the reason for it.
 
     It is checked on the `changes` that the `actors` make to objects of the `kinds`; empty means all. It `reads` objects of
-    further kinds, and `needs` more than objects if that is not empty.
+    further kinds, and `needs` more than objects if that is not empty. It is `monotone` in a kind if further objects of that
+    kind could excuse no violation, so that logs which lack some can still prove one.
     """
 
     holds: Callable[[Any, History], Finding]
@@ -112,6 +113,7 @@ class Rule(NamedTuple):
     changes: Collection[str] = ()
     reads: Collection[str] = ()
     needs: Collection[str] = ()
+    monotone: Collection[str] = ()
 
 
 def on(
@@ -120,6 +122,7 @@ def on(
     when: Collection[str] = (),
     reads: Collection[str] = (),
     needs: Collection[str] = (),
+    monotone: Collection[str] = (),
     source: str,
 ) -> Callable[[Callable[[Any, History], Finding]], Rule]:
     """Declare a rule that is checked after writes of these kinds. `source` is a URL, or a page below DOCS."""
@@ -127,9 +130,8 @@ def on(
     def declare(holds: Callable[[Any, History], Finding]) -> Rule:
         sentence, otherwise, reason = " ".join((holds.__doc__ or "").split()).partition(" Otherwise")
         url = source if "://" in source else DOCS + source
-        return Rule(
-            holds, holds.__name__, sentence, (otherwise + reason).strip(), url, kinds, *map(_to_tuple, (by, when, reads, needs))
-        )
+        names = map(_to_tuple, (by, when, reads, needs, monotone))
+        return Rule(holds, holds.__name__, sentence, (otherwise + reason).strip(), url, kinds, *names)
 
     return declare
 

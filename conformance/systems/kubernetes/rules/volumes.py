@@ -157,7 +157,7 @@ def _uses(pod: Object, claim: Object) -> bool:
     return is_named or (controller(claim) == uid(pod) and pod["metadata"].get("deletionGracePeriodSeconds") != 0)
 
 
-@on(CLAIMS, by="pvc-protection-controller", reads="pods", source=f"{PAGE}#storage-object-in-use-protection")
+@on(CLAIMS, by="pvc-protection-controller", reads="pods", source=f"{PAGE}#storage-object-in-use-protection", monotone="pods")
 def claims_in_use_stay(write: Write, history: History) -> Finding:
     """A claim keeps its protection while a pod on a node uses it. Otherwise the volume is deleted under a running pod."""
     claim = write.value

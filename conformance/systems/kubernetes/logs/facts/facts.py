@@ -138,6 +138,8 @@ class Listing(Struct, array_like=True, gc=False, tag=1):
 BOUND = "bound"
 DELETING = "deleting"
 REMOVED = "removed"
+EMPTIED = "emptied"
+"""All objects of a resource in a namespace were deleted, and the log does not list them."""
 ACCEPTED = "accepted"
 NOT_FOUND = "not found"
 EXISTS = "exists"
@@ -145,7 +147,7 @@ CONFLICT = "conflict"
 REJECTED = "rejected"
 FOUND = "found"
 UNKNOWN = "unknown"
-SUCCESSES = frozenset({BOUND, DELETING, REMOVED, ACCEPTED})
+SUCCESSES = frozenset({BOUND, DELETING, REMOVED, EMPTIED, ACCEPTED})
 
 
 class Outcome(Struct, array_like=True, gc=False, tag=2):

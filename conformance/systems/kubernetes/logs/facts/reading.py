@@ -36,6 +36,8 @@ class Audited:
     with_bodies: set[str] = field(default_factory=set)
     without_bodies: set[str] = field(default_factory=set)
     is_simulated: bool = False
+    provider: str = ""
+    """The provider of the managed cluster whose export the logs are."""
 
 
 class Context(NamedTuple):

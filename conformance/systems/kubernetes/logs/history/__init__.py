@@ -8,7 +8,9 @@ The other modules convert it into the stream of writes that the shared rules abo
 - sequence.py orders the versions together with the responses that have no resourceVersion.
 - notices.py describes these as plain data, so that the remaining stages can run in a worker process.
 - writes.py turns notices into writes, with the objects that decoding.py decodes.
-- gaps.py tracks what the logs do not show, so that no rule draws a conclusion from it.
+- inference.py and patches.py compute the effect of a write whose response has no object.
+- gaps.py tracks for each object what the logs do not show, and completeness.py where they lack whole requests.
+- timing.py has the window of states that may justify a write.
 - tallies.py runs the rules on each write, and counts their findings.
 """
 

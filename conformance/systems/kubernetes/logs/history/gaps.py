@@ -1,48 +1,83 @@
-"""Tracks what logs do not show, so that the rules about controllers draw no conclusion from missing data.
+"""Tracks for each object what logs do not show, so that the rules about controllers draw no conclusion from missing data.
 
 These rules (kubernetes/rules/) assume that they see the whole cluster. But logs start in the middle, and omit some kinds or
-bodies: a ReplicaSet may seem to have too few pods only because the others were created earlier. `RecordedStore` raises
-`Unrecorded` when a rule reads something that may be incomplete, and that check is skipped. `Completeness` estimates the
-revisions between which audit logs have every request.
+bodies: a ReplicaSet may seem to have too few pods only because the others were created earlier. `RecordedStore` sees each
+query of a rule, and tells three cases apart:
+
+- The logs have all that it asks for. An object is known from its first full response on.
+- They have the objects, but may lack a recent version of one. The rule gets the known versions, and its `Reading` has a doubt.
+- They may lack whole objects. The query raises `Unrecorded`, unless the rule says that further objects would excuse nothing.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from functools import cached_property
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from msgspec import Struct
+
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, uid
-from kubeproof.conformance.systems.kubernetes.objects.states import IN, OF, ON, Key, Store, Unrecorded, Version
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, has, is_active, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.states import (
+    IN,
+    OF,
+    ON,
+    Key,
+    Store,
+    Unrecorded,
+    Version,
+    iter_version_chain,
+    make_object_key,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 
 _INDEXES = {"namespaces": IN, "nodes": ON}
+_POD_COUNTS = {
+    "replicasets": ("replicas",),
+    "replicationcontrollers": ("replicas",),
+    "statefulsets": ("replicas",),
+    "daemonsets": ("currentNumberScheduled", "numberMisscheduled"),
+    "jobs": ("active", "terminating"),
+}
+"""The fields in the status of a workload that add up to the number of its pods."""
+
+
+class Reading(Struct, gc=False):
+    """What one run of a rule has read, in the states from the number `observed` on. The rule is `monotone` in some kinds."""
+
+    observed: int = 0
+    monotone: Collection[str] = ()
+    queries: list[tuple[str, Collection[Key]]] = []
+    """The kind and the objects of each query."""
+    doubt: tuple[str, Key] | None = None
+    """An object of which the logs may lack a version."""
+    partial: str = ""
+    """A kind of which the logs may lack objects, and in which the rule is monotone."""
 
 
 class RecordedStore(Store):
-    """The store of the objects that logs contain, which refuses queries whose result may be incomplete.
+    """The store of the objects that logs contain, which notes each query in its `reading`.
 
     All objects of a kind are known after a list, or if the logs start with the cluster. Otherwise a query is complete only for
-    a namespace, owner or node that was created in the logs. `consulted` collects the kinds that rules have read.
+    a namespace, owner or node that was created in the logs, and for a workload that accounts for its dependents.
     """
 
     def __init__(self, audited: Audited) -> None:
         super().__init__()
-        self.consulted: set[str] = set()
+        self.reading = Reading()
         self.listed: set[str] = set()
-        self.revision = 0
-        """The revision of the oldest state that a cache may have."""
         self.audited = audited
         self._created: set[tuple[str, str]] = set()
         """The indexes and values of the live objects whose creation is in the logs."""
+        self._accounted: defaultdict[str, dict[str, int]] = defaultdict(dict)
+        """By kind and by the UID of an older workload, the number of the state since which all its dependents are known."""
         self._uncertain: defaultdict[str, dict[Key, float]] = defaultdict(dict)
         """By kind, the objects of which a version is unknown, each with the number of the first state that is known again."""
-        self._unindexed: defaultdict[str, set[Key]] = defaultdict(set)
-        """The uncertain objects of which no version is known, so that they may have any owner or node."""
-        self._new: defaultdict[str, set[Key]] = defaultdict(set)
-        """The unindexed objects that were created in the logs. The others cannot belong to anything that was."""
+        self._unindexed: defaultdict[tuple[str, bool], dict[str, set[str]]] = defaultdict(dict)
+        """The uncertain objects of which no version is known, so that they may have any owner or node: by their kind and
+        whether they were created or adopted in the logs, the names in each namespace."""
         self._resolved: deque[tuple[float, str, Key]] = deque()
         self._lines: dict[tuple[str, str], tuple[int, str]] = {}
         """The place and the kind of each version that a cache may have, by UID and resourceVersion."""
@@ -55,11 +90,37 @@ class RecordedStore(Store):
         """Return the place and the kind of a version that a cache may have."""
         return self._lines.get(_identify(value))
 
+    # ---- what the logs have
+
     def note_creation(self, write: Write) -> None:
         """Record a creation. The logs then have everything that belongs to the new object."""
         self._created.add((OF, uid(write.value)))
         if write.kind in _INDEXES:
             self._created.add((_INDEXES[write.kind], name(write.value)))
+        if write.actor in WORKLOADS and _is_first_revision(write.value):
+            self._accounted[write.kind][controller(write.value)] = 0
+
+    def note_status(self, version: Version, observed: int) -> None:
+        """Compare the pods that a workload's controller reports with the known ones. If it has no more, all are known.
+
+        It has certainly counted a pod that all caches have `observed`, and that is older than its previous report.
+        """
+        write = version.write
+        owner = uid(write.value)
+        if write.kind not in _POD_COUNTS or self.is_created(OF, owner) or owner in self._accounted["pods"]:
+            return
+        reported = sum(at(write.value, "status", field) or 0 for field in _POD_COUNTS[write.kind])
+        known = self.active[owner, True] + self.active[owner, False]
+        if reported > known:
+            return
+        reports = [earlier.number for earlier in iter_version_chain(version.previous) if earlier.write.actor == write.actor]
+        # The first reports may omit pods that the controller has created just before the logs start.
+        if min(reports, default=inf) > observed and known < _count_wanted(write.value):
+            return
+        since = min(observed, max(reports, default=0))
+        keys = [key for key in self.index.get(("pods", OF, owner), ()) if not self.is_unknown("pods", key)]
+        if reported <= sum(_is_active_since(self.latest["pods"][key], owner, since) for key in keys):
+            self._accounted["pods"][owner] = version.number
 
     def is_created(self, index: str, value: str) -> bool:
         """Whether the logs have the creation of a namespace, an owner or a node, or that of the cluster."""
@@ -70,18 +131,22 @@ class RecordedStore(Store):
         if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
             return  # nothing is known of this kind
         self._uncertain[kind][key] = until
-        if until < inf:
-            self._resolved.append((until, kind, key))
-            self._unindexed[kind].discard(key)
-            self._new[kind].discard(key)
-        elif key not in self.latest[kind]:
-            self._unindexed[kind].add(key)
-            if is_new:
-                self._new[kind].add(key)
+        namespace, own_name = key
+        if until == inf:
+            if is_new or key not in self.latest[kind]:
+                self._unindexed[kind, is_new].setdefault(namespace, set()).add(own_name)
+            return
+        self._resolved.append((until, kind, key))
+        for unindexed in self._unindexed[kind, True], self._unindexed[kind, False]:
+            if namespace in unindexed:
+                unindexed[namespace].discard(own_name)
+                if not unindexed[namespace]:
+                    del unindexed[namespace]
 
     def mark_all_unknown(self) -> None:
         """Mark as unknown all objects that are known only from audit logs."""
         self._created.clear()
+        self._accounted.clear()
         for kind in self.latest.keys() - self.listed:
             for key in [key for key, version in self.latest[kind].items() if version.write.new]:
                 self.mark_unknown(kind, key)
@@ -90,25 +155,95 @@ class RecordedStore(Store):
         """Whether the latest version of an object is unknown."""
         return self._uncertain[kind].get(key) == inf
 
-    def require(self, kind: str, index: str = "", value: str = "") -> None:
-        self.consulted.add(kind)
-        if kind not in self.listed and not (kind in self.audited.with_bodies and self.is_created(index, value)):
-            raise Unrecorded(kind)
-        if uncertain := self._uncertain[kind]:
-            keys = self.index.get((kind, index, value), {})
-            unindexed = self._new if (index, value) in self._created else self._unindexed
-            if not index or unindexed[kind] or not uncertain.keys().isdisjoint(keys.keys()):
+    # ---- what a rule reads
+
+    def require(self, kind: str, index: str = "", value: str = "", among: Mapping[Key, object] | None = None) -> None:
+        reading = self.reading
+        if among is None:
+            among = self.index.get((kind, index, value), {}) if index else self.latest[kind]
+        reading.queries.append((kind, among))
+        if not self._has_all(kind, index, value):
+            if kind not in reading.monotone:
                 raise Unrecorded(kind)
+            reading.partial = kind
+        if reading.doubt is None and (uncertain := self._uncertain[kind]):
+            doubted = [key for key in uncertain.keys() & among.keys() if uncertain[key] > reading.observed]
+            if doubted:
+                reading.doubt = kind, min(doubted)
 
     def require_object(self, kind: str, key: Key) -> None:
-        self.consulted.add(kind)
-        if key in self._uncertain[kind]:
+        self.reading.queries.append((kind, (key,)))
+        if self._uncertain[kind].get(key, 0) > self.reading.observed:
+            if key not in self.latest[kind]:
+                raise Unrecorded(kind)
+            self.reading.doubt = kind, key
+
+    def require_previous(self, write: Write, number: int) -> None:
+        """Note a doubt unless the version that a write has replaced is known. Each rule reads it without a query."""
+        uncertain = self._uncertain[write.kind]
+        if uncertain and uncertain.get(key := make_object_key(write.value), 0) >= number:
+            self.reading.doubt = write.kind, key
+
+    def require_absence(self, kind: str, key: Key | None = None) -> None:
+        self.reading.queries.append((kind, ()))
+        if key is not None and self.reading.doubt == (kind, key):
+            return  # The state precedes the object's first response.
+        if not (self._has_all(kind, IN, key[0]) if key else self._has_all(kind, "", "")):
             raise Unrecorded(kind)
+
+    def list_read(self, reading: Reading) -> list[Version]:
+        """Return the latest versions of the objects that a rule has read."""
+        queries = {id(keys): (kind, keys) for kind, keys in reading.queries}  # A rule repeats its queries for many states.
+        read = dict.fromkeys((kind, key) for kind, keys in queries.values() for key in keys)
+        return [self.latest[kind][key] for kind, key in read if key in self.latest[kind]]
+
+    def _has_all(self, kind: str, index: str, value: str) -> bool:
+        """Whether a version is known of each object that an index may have under a value."""
+        is_new = (index, value) in self._created
+        if index == OF and not is_new:
+            is_new = self._accounted[kind].get(value, inf) <= self.reading.observed
+        if kind not in self.listed and not (kind in self.audited.with_bodies and (is_new or self.is_created(index, value))):
+            return False
+        if self._may_include(self._unindexed[kind, True], index, value):
+            return False
+        # An object that is older than the logs belongs to nothing that is newer.
+        return is_new or not self._may_include(self._unindexed[kind, False], index, value)
+
+    def _may_include(self, namespaces: Collection[str], index: str, value: str) -> bool:
+        """Whether an index may have objects of some namespaces under a value."""
+        if not namespaces:
+            return False
+        if index == IN:
+            return value in namespaces or "" in namespaces
+        owners = [self.keys[kind, value] for kind in WORKLOADS.values() if (kind, value) in self.keys]
+        return not owners or owners[0][0] in namespaces
+
+    @contextmanager
+    def postpone(self, postponed: Iterable[Version], checked: int) -> Iterator[None]:
+        """Show objects for a while as they were before some of their writes. The write with the number `checked` stays."""
+        originals = []
+        for first in sorted(postponed, key=lambda version: -version.number):
+            old = first.write.old
+            for version in iter_version_chain(self.latest[first.write.kind][first.key]):
+                if first.number <= version.number < checked:
+                    originals.append((version, version.write))
+                    self._replace_write(version, version.write._replace(old=old, new=old))
+        try:
+            yield
+        finally:
+            for version, write in reversed(originals):
+                self._replace_write(version, write)
+
+    def _replace_write(self, version: Version, write: Write) -> None:
+        if write.kind == "pods" and self.latest["pods"][version.key] is version:
+            for pod, change in (version.write.new, -1), (write.new, 1):
+                if pod is not None and is_active(pod):
+                    self._count((controller(pod), has(pod, "Ready")), change)
+        version.write = write
 
     def forget(self, version: Version) -> None:
         Store.forget(self, version)
         write = version.write
-        self.revision = write.revision or self.revision
         if write.old is not None and (write.new is None or _identify(write.new) != _identify(write.old)):
             self._lines.pop(_identify(write.old), None)
         while self._resolved and self._resolved[0][0] <= version.number:
@@ -117,7 +252,9 @@ class RecordedStore(Store):
                 del self._uncertain[kind][key]
         if write.new is None:
             self._created.discard((OF, uid(write.value)))
-            if write.kind in _INDEXES:
+            for accounted in self._accounted.values():
+                accounted.pop(uid(write.value), None)
+            if write.kind in _INDEXES and version.key not in self.latest[write.kind]:
                 self._created.discard((_INDEXES[write.kind], name(write.value)))
 
 
@@ -126,41 +263,23 @@ def _identify(value: Object) -> tuple[str, str]:
     return metadata["uid"], metadata.get("resourceVersion", "")
 
 
-class Completeness:
-    """The revisions between which audit logs are taken to have every request, until an object changes without one.
+def _count_wanted(workload: Object) -> float:
+    """Return up to how many pods the controller of a workload has created, if its spec has never changed."""
+    if at(workload, "metadata", "generation") != 1:
+        return inf
+    return at(workload, "spec", "replicas") or at(workload, "status", "desiredNumberScheduled") or inf
 
-    The logs of several API servers start and end at different times. A gap outside their common time tells nothing about that.
-    """
 
-    def __init__(self, clocks: Clocks, store: RecordedStore) -> None:
-        self._clocks = clocks
-        self._store = store
-        self._first: float = 0
-        self._last: float = inf
-        self._last_common = 0
+def _is_active_since(latest: Version, owner: str, number: int) -> bool:
+    """Whether a pod has been an active pod of an owner in all states from a number on."""
+    for version in iter_version_chain(latest):
+        if version.counted is None or version.counted[0] != owner:
+            return False
+        if version.number <= number:
+            return True
+    return False
 
-    @cached_property
-    def _common_time(self) -> tuple[float, float]:
-        return self._clocks.find_common_time()
 
-    def pass_version(self, revision: int, now: float) -> None:
-        """Advance to the next version, which was written at the time `now`."""
-        begin, end = self._common_time
-        if now < end:
-            self._last_common = revision
-        if self._first == inf and now > begin:
-            self._first = revision
-            self._store.mark_all_unknown()
-
-    def note_gap(self, now: float) -> None:
-        """Narrow the complete range, because an object has changed without a logged request."""
-        begin, end = self._common_time
-        if now <= begin:
-            self._first = inf
-        else:
-            self._last = min(self._last, self._last_common if now >= end else 0)
-
-    @property
-    def span(self) -> tuple[float, float]:
-        """The revisions between which the audit logs have every request."""
-        return self._first, self._last
+def _is_first_revision(value: Object) -> bool:
+    """Whether a new ReplicaSet or ControllerRevision is the only one of its owner. Each gets one more than the highest."""
+    return bool(value.get("revision") == 1 or at(value, "metadata", "annotations", "deployment.kubernetes.io/revision") == "1")

@@ -11,27 +11,31 @@ The rules accept whatever a stale cache justifies, but logs do not show caches. 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cache
+from itertools import combinations
 from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
-from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, guess_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE, GKE_REQUEST_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, name_scope
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
+from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import WriteReconstructor
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
-from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS, Checker, describe, is_violated
-from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule, Violation
 
 LAG_S = 5.0
 """The informer lag that is usually assumed."""
@@ -39,8 +43,11 @@ LONGEST_LAG_S = 60.0
 """The lag that is assumed after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
 RENEWAL_S = 4.0
 """A leader renews its Lease every 2 s. One that has not for this long is paused or cut off, and so are its informers."""
-SKEW_S = 0.1
-"""Clocks that differ by more do not tell the order of writes without versions."""
+ORDERED_MAX = 5
+"""Of up to this many writes in flight, every subset is tried as having come later."""
+RECORD = "add `kubeproof record kubernetes --all-fields`"
+MALFORMED = "objects lack fields that an API server would have filled in, or have invalid ones"
+IN_FLIGHT = f"other writes were in flight, and only a watch tells their order; {RECORD}"
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
 """The scheduler of a simulated cluster may have these profiles."""
 
@@ -53,9 +60,16 @@ def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
     return [actor for actor in rule.actors if actor not in WORKLOADS or WORKLOADS[actor] in kinds]
 
 
+def _choose_postponed(in_flight: list[Version]) -> list[Sequence[Version]]:
+    """Return the subsets of writes in flight to try. Of many writes, these are only all, and some single ones."""
+    if len(in_flight) > ORDERED_MAX:
+        return [in_flight, *combinations(in_flight[: 2**ORDERED_MAX], 1)]
+    return [subset for size in range(len(in_flight)) for subset in combinations(in_flight, size + 1)]
+
+
 @cache
 def _describe_missing(kind: str) -> str:
-    return f"the logs lack {kind} that were created earlier, or bodies of writes: add `kubeproof record kubernetes --all-fields`"
+    return f"the logs lack {kind} that were created earlier, or bodies of writes: {RECORD}"
 
 
 class Settings(NamedTuple):
@@ -78,6 +92,13 @@ class Suspect(NamedTuple):
     lag_s: float
     about: list[tuple[int, str]]
     """The line of the object whose specification the write breaks."""
+    kinds: set[str]
+    scopes: set[str]
+    """The kinds and the parts of the cluster (completeness.py) that the rule has read."""
+    sender: int
+    """The number of the actor in `Processes`."""
+    doubt: str
+    """Why the logs cannot confirm it even if they have every request, or ""."""
 
 
 @dataclass(slots=True)
@@ -89,13 +110,15 @@ class Tally:
     last: int = 0
     skipped: Counter[str] = field(default_factory=Counter)
     suspects: list[Suspect] = field(default_factory=list)
+    doubtful: list[Suspect] = field(default_factory=list)
+    """The suspects with a doubt. They are kept apart, so that many of them displace no proof."""
 
 
 class Summary(NamedTuple):
-    """The tallies by the ids of their rules, and the revisions between which the audit logs are `complete`."""
+    """The tallies by the ids of their rules, and where the audit logs are `complete`."""
 
     tallies: dict[str, Tally]
-    complete: tuple[float, float]
+    complete: Completeness
 
 
 class Tallies:
@@ -104,16 +127,16 @@ class Tallies:
     From its arguments it reads only what no longer changes once the logs are read, so a worker's copy of them suffices.
     """
 
-    def __init__(self, settings: Settings, audited: Audited, clocks: Clocks, coverage: Coverage) -> None:
+    def __init__(self, settings: Settings, audited: Audited, clocks: Clocks) -> None:
         self._settings = settings
         self._audited = audited
         self._clocks = clocks
-        self._coverage = coverage
         self._checker = Checker(settings.rules)
         self._store = RecordedStore(audited)
         flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
-        self._writes = WriteReconstructor(clocks, self._cluster, self._check, self._skip)
+        self._timing = Timing(self._cluster)
+        self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip)
         self._tallies = {rule.id: Tally() for rule in settings.rules}
         self._renewed: dict[str, float] = {}
         self._disturbed_until = self._horizon = self._passed = 0.0
@@ -141,7 +164,7 @@ class Tallies:
 
     def finish(self) -> Summary:
         """Return what the rules have found."""
-        return Summary(self._tallies, self._writes.completeness.span)
+        return Summary(self._tallies, self._writes.completeness)
 
     def _check(self, write: Write, place: int) -> None:
         self._revision = write.revision or self._revision
@@ -156,41 +179,104 @@ class Tallies:
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
 
     def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
-        """Run one rule on a write. A failure becomes a suspect, unless something that the logs lack may explain it."""
+        """Run one rule on a write, and count it as checked, as skipped for a reason, or as a suspect."""
         tally = self._tallies[rule.id]
-        self._store.consulted = tally.kinds
+        self._store.reading = reading = Reading(self._cluster.observed, rule.monotone)
         try:
+            if write.old is not None:
+                self._store.require_previous(write, self._cluster.count)
             finding = rule.holds(write, self._cluster)
-            is_slow = is_violated(finding) and self._cluster.is_from_slow_sync(write)
         except Unrecorded as missing:
             tally.skipped[_describe_missing(str(missing))] += 1
             return
         except MALFORMED_OBJECT_ERRORS:
-            tally.skipped["objects lack fields that an API server would have filled in, or have invalid ones"] += 1
+            tally.skipped[MALFORMED] += 1
             return
-        if finding is None:
-            return
-        tally.kinds.add(write.kind)
-        tally.first = tally.first or self._revision
-        tally.last = self._revision
-        if finding:
-            return
-        if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
-            tally.skipped["no audit log tells who has written, and when"] += 1
-        elif write.time < self._writes.deleting_until and not self._are_watched(tally.kinds):
-            tally.skipped["a deletion was in flight, and only a recorded watch tells when it took effect"] += 1
-        elif is_slow:
-            tally.skipped["a workload's observedGeneration was behind for longer than the lag; raise --cache-lag"] += 1
-        elif len(tally.suspects) < MAX_SUSPECTED:
-            first = self._store.revision or tally.first
-            sentence = describe(finding, write)
-            about = self._find_line(finding.about)
-            tally.suspects.append(
-                Suspect(sentence, place, write.actor, write.time, first, self._revision, self._compute_current_lag_s(), about)
-            )
+        if isinstance(finding, Violation):
+            if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
+                tally.skipped["no audit log tells who has written, and when"] += 1
+                return
+            if (doubt := self._reconsider(rule, write)) is not None:
+                self._add_suspect(tally, finding, write, place, doubt)
+        if lacking := reading.doubt[0] if reading.doubt else reading.partial:
+            tally.skipped[_describe_missing(lacking)] += 1
+        for kind, _ in reading.queries:
+            tally.kinds.add(kind)
+        if finding is not None:
+            tally.kinds.add(write.kind)
+            tally.first = tally.first or self._revision
+            tally.last = self._revision
 
-    def _are_watched(self, kinds: Iterable[str]) -> bool:
-        return all(self._coverage.covers(kind, "", self._revision - 1, self._revision) for kind in kinds)
+    def _reconsider(self, rule: Rule, write: Write) -> str | None:
+        """Check a write that breaks a rule again, with all that the durations of requests allow.
+
+        Return None if that justifies it. Otherwise return why the logs cannot confirm the violation, or "".
+        """
+        cluster = self._cluster
+        reading = self._store.reading
+        usual = cluster.observed
+        is_kept = True
+        try:
+            is_slow = cluster.is_from_slow_sync(write)
+            if write.time:
+                start = self._timing.find_sync_start(write, self.lag_s)
+                reading.observed, is_kept = self._timing.find_observed(self._store.list_read(reading), start - self.lag_s)
+                cluster.observed = cluster.read = reading.observed
+            if reading.observed < usual and not is_violated(rule.holds(write, cluster)):
+                return None
+            doubt = self._try_orders(rule, write)
+        except Unrecorded as missing:
+            return _describe_missing(str(missing))
+        except MALFORMED_OBJECT_ERRORS:
+            return MALFORMED
+        finally:
+            cluster.observed = cluster.read = usual
+        if doubt != "":
+            return doubt
+        if reading.doubt:
+            kind, key = reading.doubt
+            return f"the logs may lack a recent version of {describe_named_object(kind, '/'.join(key))}; {RECORD}"
+        if is_slow or not is_kept:
+            return "its sync may have started long before; raise --cache-lag"
+        return ""
+
+    def _try_orders(self, rule: Rule, write: Write) -> str | None:
+        """Run a rule as if writes in flight had come later. The result is that of `_reconsider`."""
+        in_flight = self._timing.find_in_flight(self._store.list_read(self._store.reading))
+        # In a monotone rule, an object that is removed later excuses nothing.
+        in_flight = [version for version in in_flight if version.write.new or version.write.kind not in rule.monotone]
+        doubt = IN_FLIGHT if len(in_flight) > ORDERED_MAX else ""
+        for postponed in _choose_postponed(in_flight):
+            with self._store.postpone(postponed, self._cluster.count):
+                if is_violated(rule.holds(write, self._cluster)):
+                    continue
+            if all(version.write.actor != write.actor for version in postponed):
+                return None
+            doubt = IN_FLIGHT  # In this order, the actor's other write may be the one that breaks the rule.
+        return doubt
+
+    def _add_suspect(self, tally: Tally, violation: Violation, write: Write, place: int, doubt: str) -> None:
+        suspects = tally.doubtful if doubt else tally.suspects
+        if len(suspects) >= MAX_SUSPECTED:
+            return
+        reading = self._store.reading
+        request = self._timing.get_request()
+        keys = [make_object_key(write.value), *[version.key for version in self._store.list_read(reading)]]
+        suspect = Suspect(
+            sentence=describe(violation, write),
+            place=place,
+            actor=write.actor,
+            time=write.time,
+            first=self._timing.get_revision(reading.observed) or tally.first or self._revision,
+            last=self._revision,
+            lag_s=self._compute_current_lag_s(),
+            about=self._find_line(violation.about),
+            kinds={write.kind, *[kind for kind, _ in reading.queries]},
+            scopes={*map(name_scope, keys)},
+            sender=request.actor if request else NO_ACTOR,
+            doubt=doubt,
+        )
+        suspects.append(suspect)
 
     def _find_line(self, value: Object | None) -> list[tuple[int, str]]:
         if not value or (line := self._store.find_line(value)) is None:
@@ -211,6 +297,8 @@ class Tallies:
         self._passed = now
         if self._audited.is_simulated:
             self._cluster.flags = SIMULATED
+        if self._audited.provider == GKE:
+            self._cluster.skew_s = CLOCKS_DIFFER_S + GKE_REQUEST_S
         if any(now - time > RENEWAL_S for time in self._renewed.values()):
             self._disturbed_until = max(self._disturbed_until, now + self.lag_s)
         if any(0 <= now - time < LONGEST_LAG_S for clock in self._clocks.all for time in clock.restarts if time):
@@ -218,6 +306,6 @@ class Tallies:
         lag_s = max(self.lag_s, LONGEST_LAG_S) if now < self._disturbed_until else self.lag_s
         self._horizon = max(self._horizon, now - lag_s)
         if now:
-            self._cluster.forget_until(self._horizon)
+            self._timing.observe_until(self._horizon)
         else:  # watches have no times of writes
-            self._cluster.forget_until(-inf, REMEMBERED)
+            self._timing.observe_until(-inf, REMEMBERED)

@@ -3,27 +3,34 @@
 The simple case is two consecutive versions of an object, with the audited request that made the second. The rest of this module
 handles what logs omit:
 
-- The response to a binding, an eviction or a deletion may contain no object. Its effect is then inferred from the previous
-  version.
+- A response may contain no object. Its effect is then inferred from the previous version (inference.py).
 - A version may lack its content, or its predecessor. The object is then marked as unknown (gaps.py), and the write is skipped.
-- A change that no logged request explains shows that the audit logs are incomplete.
+- A change that no logged request explains shows that the audit logs are incomplete (completeness.py).
 
 tallies.py feeds it with notices (notices.py), and gets the writes by callbacks.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
-from functools import cache
+from functools import cache, cached_property
+
+from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks, format_timestamp
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, parse_resource_version
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
+from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, name_scope
 from kubeproof.conformance.systems.kubernetes.logs.history.decoding import decode_version
-from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Completeness, RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.inference import apply_outcome, mark_deleted
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Vanished
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has_ended, is_deleted, node_of, uid
+from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
+from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import IN, Key
 from kubeproof.conformance.systems.kubernetes.objects.writes import (
@@ -34,6 +41,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
     REMOVES,
     SCHEDULER,
     UPDATES,
+    WORKLOADS,
     Write,
 )
 from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS
@@ -49,7 +57,7 @@ _CHANGES = {
     "deletecollection": _DELETION,
 }
 """The changes that a request may make, by its subresource or verb."""
-_EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DELETION}
+_EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DELETION, facts.EMPTIED: _DELETION}
 """The changes that the result of an Outcome implies."""
 
 
@@ -63,6 +71,7 @@ class WriteReconstructor:
         self,
         clocks: Clocks,
         history: History,
+        timing: Timing,
         check: Callable[[Write, int], None],
         skip: Callable[[str, str, Sequence[str]], None],
     ) -> None:
@@ -71,13 +80,19 @@ class WriteReconstructor:
         self._store = history.store
         self._check = check
         self._skip = skip
-        self.completeness = Completeness(clocks, history.store)
-        self._inferred: dict[str, Outcome] = {}
-        """By UID, the response from which the latest version of an object is inferred."""
-        self.deleting_until = 0.0
-        """The latest end of an inferred deletion. Such a deletion is added at the start of its request."""
+        self._clocks = clocks
+        self._timing = timing
+        self._inferred: dict[str, list[Outcome]] = {}
+        """By UID, the last responses from which the latest version of an object is inferred."""
+        self._timed_out: Counter[tuple[str, str]] = Counter()
+        """By kind and namespace, the creations that may have been stored although they have failed."""
         self._begin = 0
         """The first revision that a request in the audit logs has certainly made."""
+
+    @cached_property
+    def completeness(self) -> Completeness:
+        """Where the audit logs have every request. It may be used only when all of them are read."""
+        return Completeness(self._clocks.find_common_time())
 
     def take_version(self, version: Changed) -> None:
         """Add the write that has made a version."""
@@ -90,6 +105,11 @@ class WriteReconstructor:
     def take_outcome(self, outcome: Outcome, time: float) -> None:
         """Add the write that a response without a version implies."""
         self._history.now = time
+        if outcome.request.verb == "deletecollection" and outcome.name.endswith("/"):
+            for namespace, name in [*self._store.index.get((outcome.resource, IN, outcome.name[:-1]), ())]:
+                if name:
+                    self.take_outcome(replace(outcome, name=f"{namespace}/{name}"), time)
+            return
         try:
             self._infer(outcome)
         except MALFORMED_OBJECT_ERRORS:
@@ -108,30 +128,54 @@ class WriteReconstructor:
         self._skip_request(kind, None)
 
     def _infer(self, outcome: Outcome) -> None:
+        kind = outcome.resource
+        request = outcome.request
         key = _split_name(outcome.name)
-        old = self._get_latest(outcome.resource, key)
-        if outcome.result == facts.ACCEPTED:  # the audit policy omits its bodies
-            self._skip_request(outcome.resource, outcome.request)
-            self._store.mark_unknown(outcome.resource, key, is_new=outcome.request.verb == "create")
-        elif outcome.result == facts.UNKNOWN:
+        old = self._get_latest(kind, key)
+        if outcome.result == facts.UNKNOWN:
             if old is not None:
-                self._store.mark_unknown(outcome.resource, key)
+                self._store.mark_unknown(kind, key)
+            elif request.verb == "create" and not request.subresource:
+                self._timed_out[kind, key[0]] += 1
         elif old is None:
-            if key not in self._store.latest[outcome.resource]:  # otherwise a concurrent deletion has removed it
-                self._skip(outcome.resource, outcome.request.sender, _EFFECTS[outcome.result])
+            is_new = request.verb == "create" and not request.subresource and outcome.result == facts.ACCEPTED
+            if is_new or key not in self._store.latest[kind]:  # otherwise a concurrent deletion has removed it
+                self._skip(kind, request.sender, _find_effects(outcome) or _find_changes(request))
+                if outcome.result == facts.ACCEPTED:
+                    may_adopt = not request.subresource and (not outcome.sent or b"ownerReferences" in outcome.sent)
+                    self._store.mark_unknown(kind, key, is_new=is_new or may_adopt)
         elif outcome.uid in ("", uid(old)):
-            self._inferred[uid(old)] = outcome  # even the eviction of a terminating pod adds a condition
-            if (new := _apply_outcome(old, outcome)) is not old:
-                self._add(outcome.resource, old, new, outcome.request, outcome.request.place)
-                if outcome.result != facts.BOUND:
-                    self.deleting_until = max(self.deleting_until, outcome.ended)
+            self._add_inferred(outcome, key, old)
+
+    def _add_inferred(self, outcome: Outcome, key: Key, old: Object) -> None:
+        kind = outcome.resource
+        request = outcome.request
+        try:
+            new = apply_outcome(old, outcome)
+        except Ambiguous:
+            self._skip_request(kind, request)
+            self._store.mark_unknown(kind, key)
+            return
+        in_flight = [earlier for earlier in self._inferred.get(uid(old), ()) if earlier.ended >= request.began]
+        self._inferred[uid(old)] = [*in_flight, outcome]  # even the eviction of a terminating pod adds a condition
+        if new is old:
+            return
+        if outcome.result == facts.ACCEPTED:
+            may_be_dry_run = self._store.audited.provider == GKE and not request.subresource  # GKE omits the query.
+            if may_be_dry_run or not _commutes(new, in_flight):
+                self._store.mark_unknown(kind, key)
+        if new is None and not is_deleted(old) and request.verb in ("update", "patch"):
+            self._remove_unlogged(kind, key, old, is_watched=True)  # It has only completed the deletion of another client.
+        else:
+            self._add(kind, old, new, request, request.place, is_whole=new is None)
 
     def _add_version(self, version: Changed, request: facts.Request | None) -> None:
         """Add a version as a creation, as a change of a known object, or as the first sighting of an older object."""
         kind = version.resource
         key = _split_name(version.name)
         old = None
-        self.completeness.pass_version(version.at, version.time)
+        if self.completeness.pass_version(version.at, version.time):
+            self._store.mark_all_unknown()
         if latest := self._store.latest[kind].get(key):
             old = latest.write.new
         if old is not None and version.uid not in ("", old["metadata"]["uid"]):
@@ -170,22 +214,15 @@ class WriteReconstructor:
             is_deletion = Write("", kind, old, new).change in _DELETION
             if (rival.verb == "delete") == is_deletion:
                 request = rival
-        inferred = self._inferred.pop(old["metadata"]["uid"], None)
-        if inferred and new and (later := _apply_outcome(new, inferred)) is not new:
-            # This version precedes the write that was inferred. Caches may have it, and that write's version is still to come.
-            self._history.add(
-                Write(request.sender if request else "", kind, old, new, revision=version.at, time=self._history.now)
-            )
-            self._history.add(Write("", kind, new, later or new, time=self._history.now))
-            self._inferred[uid(new)] = inferred
-            self._skip(kind, request.sender if request else "", (UPDATES,))
+        inferred = self._inferred.pop(old["metadata"]["uid"], [])
+        if inferred and new and self._add_overtaken(version, request, old, new, inferred):
             return
         if version.outcomes and (request is None or request.verb != "delete"):
             outcome = _find_cause(Write("", kind, old, new), version.outcomes, has_request=request is not None)
         if outcome is not None:
             self._add(kind, old, new, outcome.request, version.place, version.at, outcome.result != facts.UNKNOWN)
             return
-        if not version.is_watched and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
+        if not version.is_watched and not _is_explained(version, request, old, new, is_inferred=bool(inferred)):
             if (
                 parse_resource_version(old["metadata"].get("resourceVersion", "")) < self._begin
             ):  # it may have changed before the logs start
@@ -193,9 +230,38 @@ class WriteReconstructor:
             else:
                 self._note_gap(kind, _split_name(name))
         if request is None and inferred:  # it was checked when it was inferred
-            self._history.add(Write("", kind, old, new, revision=version.at, time=self._history.now))
+            self._timing.add(Write("", kind, old, new, revision=version.at, time=self._history.now))
         else:
+            is_whole = new is None or (bool(version.content) and version.form != facts.PARTIAL)
+            self._add(kind, old, new, request, version.place, version.at, is_whole=is_whole)
+
+    def _add_overtaken(
+        self, version: Changed, request: facts.Request | None, old: Object, new: Object, inferred: list[Outcome]
+    ) -> bool:
+        """Add a version if it precedes writes that were inferred, and then repeat these. Return whether it does."""
+        kind = version.resource
+        now = self._history.now
+        sender = request.sender if request else ""
+        repeated = []
+        value = new
+        for outcome in inferred:
+            may_be_later = outcome.result != facts.ACCEPTED or outcome.ended + SKEW_S >= now
+            if may_be_later and (later := apply_outcome(value, outcome)) is not value:
+                repeated.append((outcome, Write("", kind, value, later or value, time=now)))
+                value = later or value
+        if not repeated:
+            return False
+        if request and is_deleted(new) and not is_deleted(old):
             self._add(kind, old, new, request, version.place, version.at)
+        else:
+            self._timing.add(Write(sender, kind, old, new, revision=version.at, time=now), request)
+            self._skip(kind, sender, (UPDATES,))
+        for outcome, write in repeated:
+            self._timing.add(write, outcome.request)
+            if request and outcome.result == facts.ACCEPTED and request.subresource == outcome.request.subresource:
+                self._store.mark_unknown(kind, _split_name(version.name))  # Either may have overwritten the other.
+        self._inferred[uid(new)] = [outcome for outcome, _ in repeated]
+        return True
 
     def _add_without_content(self, version: Changed, request: facts.Request | None, old: Object | None) -> None:
         """Handle a version from etcd's events or a reduced object, which only says that something changed.
@@ -206,7 +272,7 @@ class WriteReconstructor:
         key = _split_name(version.name)
         outcomes = version.outcomes
         for outcome in [candidate for candidate in outcomes if candidate.result in _EFFECTS]:
-            if old and not request and (new := _apply_outcome(old, outcome) or _mark_deleted(old, outcome, 0)) is not old:
+            if old and not request and (new := apply_outcome(old, outcome) or mark_deleted(old, outcome, 0)) is not old:
                 self._add(kind, old, new, outcome.request, outcome.request.place, version.at)
                 return
         if old and request and request.verb == "delete":
@@ -224,10 +290,17 @@ class WriteReconstructor:
         if request is not None or version.is_watched:
             self._skip_request(kind, request)
         should_be_known = kind in self._store.listed or self._store.is_created(IN, key[0])
-        if request is not None and should_be_known:
+        if request is not None and should_be_known and self._timed_out[kind, key[0]]:
+            self._timed_out[kind, key[0]] -= 1
+            self.completeness.doubted.add(name_scope(key))
+        elif request is not None and should_be_known:
             self._note_gap(kind, key)
         if new is not None:
-            self._history.add(Write("", kind, None, new, revision=version.at, time=self._history.now))
+            is_report = _is_report(kind, request)
+            sender = request.sender if request and is_report else ""
+            added = self._timing.add(Write(sender, kind, None, new, revision=version.at, time=self._history.now), request)
+            if is_report:
+                self._store.note_status(added, self._history.observed)
         if request is not None or self._store.is_unknown(kind, key):
             self._store.mark_unknown(kind, key, self._history.count)
 
@@ -240,8 +313,13 @@ class WriteReconstructor:
         place: int,
         revision: int = 0,
         is_acknowledged: bool = True,
+        *,
+        is_whole: bool = True,
     ) -> None:
-        """Append a write to the history, and check it unless the object's previous version is unknown."""
+        """Append a write to the history, and check it unless the object's previous version is unknown.
+
+        The object is known again if the log has its new version as a whole, instead of a change to the previous one.
+        """
         history = self._history
         store = self._store
         if request is None:
@@ -252,16 +330,36 @@ class WriteReconstructor:
             write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
             if request.is_new and not self._begin:
                 self._begin = revision
-        key = history.add(write).key
+        added = self._timing.add(write, request)
+        key = added.key
         if old is None:
             store.note_creation(write)
         elif new is None:
             self._inferred.pop(uid(old), None)
-        if store.is_unknown(kind, key):
+        elif _is_report(kind, request):
+            store.note_status(added, history.observed)
+        is_unknown = store.is_unknown(kind, key)
+        if is_unknown and is_whole:
             store.mark_unknown(kind, key, history.count)
+        # Without the previous version, only a request for just this change tells who has made it.
+        if is_unknown and not (request and write.change != UPDATES and write.change in _find_changes(request)):
             self._skip(kind, write.actor, (write.change,))
         else:
             self._check(write, place)
+        if new is None:
+            self._remove_companions(kind, key)
+
+    def _remove_companions(self, kind: str, key: Key) -> None:
+        """Remove what an API server deletes together with an object, without a request. A watch would show that."""
+        if kind == "services":
+            companions = [("endpoints", key)]
+        elif kind == "customresourcedefinitions":
+            companions = [(key[1], custom_key) for custom_key in self._store.latest.get(key[1], ())]
+        else:
+            return
+        for its_kind, its_key in companions:
+            if its_kind not in self._store.listed and (old := self._get_latest(its_kind, its_key)):
+                self._remove_unlogged(its_kind, its_key, old, is_watched=False)
 
     def _presume_actor(self, write: Write) -> str:
         """Return the actor of a write that no audit log has, if only one is possible, or else ""."""
@@ -273,7 +371,7 @@ class WriteReconstructor:
         if not is_deleted(old) and not is_watched and not _is_deleted_by_server(kind):
             self._note_gap(kind, key)
         self._inferred.pop(uid(old), None)
-        self._history.add(Write("", kind, old, None, time=self._history.now))
+        self._timing.add(Write("", kind, old, None, time=self._history.now))
 
     def _skip_request(self, kind: str, request: facts.Request | None) -> None:
         if request is None:
@@ -282,8 +380,10 @@ class WriteReconstructor:
             self._skip(kind, request.sender, _find_changes(request))
 
     def _note_gap(self, kind: str, key: Key) -> None:
-        if self._begin and not self._store.is_unknown(kind, key):
-            self.completeness.note_gap(self._history.now)
+        # A creation without bodies does not tell a generated name.
+        may_be_unnamed = key not in self._store.latest[kind] and self._store.is_unknown(kind, (key[0], ""))
+        if self._begin and not self._store.is_unknown(kind, key) and not may_be_unnamed:
+            self.completeness.note_gap(key, self._history.now)
         self._store.mark_unknown(kind, key, self._history.count + 1)
 
     def _get_latest(self, kind: str, key: Key) -> Object | None:
@@ -301,27 +401,28 @@ def _is_deleted_by_server(kind: str) -> bool:
     return kind == "endpoints" or "." in kind
 
 
-def _apply_outcome(value: Object, outcome: Outcome) -> Object | None:
-    """Return an object after a request without a version in its response; the same object if it has that effect already."""
-    if outcome.result == facts.BOUND:
-        return value if node_of(value) else value | {"spec": value.get("spec", {}) | {"nodeName": outcome.node}}
-    is_running = outcome.resource == "pods" and node_of(value) and not has_ended(value)
-    if outcome.result == facts.REMOVED or (outcome.resource == "pods" and not is_running and not finalizers(value)):
-        return None
-    if not is_running:
-        return _mark_deleted(value, outcome, 0)
-    return _mark_deleted(value, outcome, at(value, "spec", "terminationGracePeriodSeconds") or 0)
+def _is_report(kind: str, request: facts.Request | None) -> bool:
+    """Whether the controller of a workload writes its status."""
+    return request is not None and request.subresource == "status" and WORKLOADS.get(request.sender) == kind
 
 
-def _mark_deleted(value: Object, outcome: Outcome, grace_s: int) -> Object:
-    marks = {"deletionTimestamp": format_timestamp(outcome.ended + grace_s), "deletionGracePeriodSeconds": grace_s}
-    return value if is_deleted(value) else value | {"metadata": value["metadata"] | marks}
+def _commutes(new: Object | None, in_flight: Sequence[Outcome]) -> bool:
+    """Whether the result of a patch would be the same if the concurrent patches came after it."""
+    return new is None or all(apply_outcome(new, other) is new for other in in_flight if other.result == facts.ACCEPTED)
+
+
+def _find_effects(outcome: Outcome) -> Sequence[str]:
+    """Return the changes that a response implies. An update can complete a deletion, but never starts one."""
+    if outcome.result == facts.REMOVED and outcome.request.verb in ("update", "patch"):
+        return (REMOVES,)
+    return _EFFECTS.get(outcome.result, ())
 
 
 def _find_cause(write: Write, outcomes: Sequence[Outcome], *, has_request: bool) -> Outcome | None:
     """Return the response without a version whose request has made a write."""
     own = [outcome for outcome in outcomes if outcome.uid in ("", uid(write.value))]
-    causes = [outcome for outcome in own if write.change in _EFFECTS.get(outcome.result, ())]
+    own.sort(key=lambda outcome: outcome.request.began)  # Others may have reacted to the first.
+    causes = [outcome for outcome in own if write.change in _find_effects(outcome)]
     if not has_request:
         causes += [outcome for outcome in own if write.change in _find_changes(outcome.request)]
     return causes[0] if causes else None
@@ -342,6 +443,8 @@ def _is_explained(version: Changed, request: facts.Request | None, old: Object, 
     """Whether the request alone can have turned `old` into `new`. If not, the logs lack a write in between."""
     if request is None:
         return is_inferred or (new is None and _is_deleted_by_server(version.resource))
+    if any(other.request.began <= request.ended and other.request.place != request.place for other in version.outcomes):
+        return True  # A write without a version has started later, and may have overtaken this one.
     if request.verb == "update" and request.expected and not is_inferred:
         return bool(old["metadata"].get("resourceVersion") == str(request.expected))
     if request.verb == "delete" or new is None:

@@ -186,7 +186,7 @@ class AuditReader:
         if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
             return (_read_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":
-            return _read_delete_collection(event, request, resource, response, body)
+            return _read_delete_collection(event, reference, request, resource, response, body)
         found = _read_write(reference, request, resource, response, content, body, status.code)
         if body.sent is not None and reference.subresource in COMPARED_SUBRESOURCES:
             _compare(event, found[0], body, response)
@@ -254,6 +254,8 @@ def _read_failure(event: AuditEvent, reference: _Reference, status: _Status, req
     result = classify_failure(
         "post" if subresource and verb == "create" else verb, status.code, status.reason, status.message, reference.name
     )
+    if result == facts.UNKNOWN and not reference.name and verb in ("create", "deletecollection"):
+        return (Outcome(request.ended, request, result, resource, _format_name(reference, resource)),)
     if not reference.name or verb in ("list", "deletecollection"):
         return ()
     if (
@@ -350,7 +352,9 @@ def _read_list(event: AuditEvent, reference: _Reference, request: Request, resou
     return (listing,)
 
 
-def _read_delete_collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
+def _read_delete_collection(
+    event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, body: Body
+) -> Sequence[Fact]:
     """Return the facts of a deletecollection, whose response has the objects as they were before their deletion."""
     items = read_list_items(response.items, resource, request.place, get_form(response))
     policy = (
@@ -360,6 +364,11 @@ def _read_delete_collection(event: AuditEvent, request: Request, resource: str, 
     )
     found: list[Fact] = [*items]
     request.at = 0
+    if not response.kind and not items:  # The audit policy omits the response.
+        is_total = policy == "Background" and body is not NOTHING_SENT and not re.search("Selector=|limit=", event.uri)
+        return (
+            Outcome(request.ended, request, facts.EMPTIED if is_total else facts.UNKNOWN, resource, f"{reference.namespace}/"),
+        )
     for item in items:
         has_finalizers = policy != "Background" or decode_field("items", item.content, item.place).metadata.finalizers
         result = facts.DELETING if has_finalizers or resource in GRACEFUL else facts.REMOVED

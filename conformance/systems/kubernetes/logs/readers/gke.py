@@ -11,8 +11,8 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Any
 
-LONGEST_REQUEST = timedelta(seconds=5)
-"""An entry has only the end of its request, which is assumed to have taken no longer than client-go waits for a Lease."""
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE_REQUEST_S
+
 STATUSES = {
     3: (400, "BadRequest"),
     5: (404, "NotFound"),
@@ -51,7 +51,7 @@ def convert_gke_entry(entry: dict[str, Any]) -> dict[str, Any] | None:
         "userAgent": caller.get("callerSuppliedUserAgent", ""),
         "objectRef": reference,
         "responseStatus": _convert_status(payload.get("status") or {}),
-        "requestReceivedTimestamp": ended - LONGEST_REQUEST,
+        "requestReceivedTimestamp": ended - timedelta(seconds=GKE_REQUEST_S),
         "stageTimestamp": ended,
         "annotations": entry.get("labels") or {},
     }

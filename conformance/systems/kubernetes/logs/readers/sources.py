@@ -22,6 +22,7 @@ from kubeproof.conformance.run.log_lines import Unwrap, list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_export
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, SortedFacts
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
@@ -64,6 +65,7 @@ class Source(NamedTuple):
     reader: type[Any]
     export: Export | None = None
     is_verbatim: bool = False
+    provider: str = ""
 
 
 def detect_reader(line: bytes) -> type[Any] | None:
@@ -88,7 +90,7 @@ def open_source(path: str, chunks: Iterator[bytes], components: ComponentLogs, l
     first = next(chunks, b"")
     if is_export(first):
         export = Export(path, components.scan_export(path, chain((first,), chunks), limits))
-        return Source(path, export.generate_blocks(), AuditReader, export)
+        return Source(path, export.generate_blocks(), AuditReader, export, provider=recognize_export(first))
     blocks = align_to_lines(chain((first,), chunks), path, limits)
     if _has_indented_objects(first):
         blocks = join_indented_objects(blocks)
@@ -217,6 +219,7 @@ class Sources:
     @contextmanager
     def _open_lines(self, number: int, context: Context) -> Iterator[Lines]:
         source = self._sources[number]
+        context.audited.provider = context.audited.provider or source.provider
         lines = Lines(source.reader(context), context.streams, number * LINES_PER_FILE + 1, self._read_ordinary)
         try:
             yield lines

@@ -2,13 +2,14 @@
 
 These rules expect a complete stream of writes. `Controllers` passes the history to history/tallies.py, in a worker process if
 the logs are long, which reconstructs the writes and returns those that seem wrong. At the end it decides about each: it is a
-violation only if the logs have all writes of the kinds that the rule has read, and no former leader was still active.
+violation only if the logs have all writes of the objects that the rule has read, and no former leader was still active. If
+they may lack some, the write is named, and the rule is `unknown`.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Set
 from contextlib import contextmanager
 from functools import partial
 
@@ -17,7 +18,9 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DI
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Outcome, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
     Listed,
@@ -30,13 +33,13 @@ from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
 from kubeproof.conformance.systems.kubernetes.logs.history.sequence import Sequencer
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
     LONGEST_LAG_S,
-    SKEW_S,
     Settings,
     Summary,
     Suspect,
     Tallies,
     Tally,
 )
+from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
@@ -63,6 +66,7 @@ class Controllers(of_logs.Rule):
     """A rule holds only if it has checked each write that it is about. `unchecked` says what the logs lack for the others.
 
     `hazards` are the writes that break a rule while a former leader is still active, which Kubernetes allows.
+    `unconfirmed` has, by rule, the writes that break it unless the logs lack something.
     """
 
     on_heartbeat = "note_heartbeat"
@@ -72,10 +76,13 @@ class Controllers(of_logs.Rule):
         self.rules = settings.rules
         self.unchecked: dict[str, str] = {}
         self.hazards: list[tuple[str, str, int]] = []
+        self.unconfirmed: dict[str, list[Suspect]] = {}
         self._audited = audited
-        self._tallies = Tallies(settings, audited, self.clocks, self.history.coverage)
+        self._unordered: set[str] = set()
+        """The kinds with writes that have neither a version nor a start, as on GKE. Others may react before such a write ends."""
+        self._tallies = Tallies(settings, audited, self.clocks)
         self._consumer: Consumer[Notice, Summary] = self._tallies
-        self._summary = self._tallies.finish()
+        self._summary = Summary({}, Completeness((0, 0)))
         self._sequencer = Sequencer(self.history, self._announce_version, self._announce_outcome)
         self._rejected: deque[Outcome] = deque(maxlen=MAX_SUSPECTED)
         """A former leader that resumes tries to renew its Lease. That shows it even if the logs start after its tenure."""
@@ -134,7 +141,7 @@ class Controllers(of_logs.Rule):
         self._summary = self._consumer.finish()
         for rule in self.rules:
             tally = self._summary.tallies[rule.id]
-            for suspect in tally.suspects:
+            for suspect in tally.suspects + tally.doubtful:
                 self._report(rule, tally, suspect)
             if why := self._find_lack(tally):
                 self.unchecked[rule.id] = why
@@ -152,6 +159,8 @@ class Controllers(of_logs.Rule):
         self._consumer.take(announce_version(version, request, self._sequencer.now, outcomes))
 
     def _announce_outcome(self, outcome: Outcome) -> None:
+        if self._audited.provider == GKE:
+            self._unordered.add(outcome.resource)
         self._consumer.take(Responded(self._sequencer.now, outcome))
 
     def _announce_absence(self, life: Life) -> None:
@@ -169,13 +178,21 @@ class Controllers(of_logs.Rule):
         if self._has_former_leader(suspect):
             self.hazards.append((rule.id, suspect.sentence, suspect.place))
             tally.skipped["a former leader was still active, and Kubernetes has no fencing"] += 1
-        elif lacking := self._find_incomplete(tally, suspect.first, suspect.last):
-            self.findings.obstacles.setdefault(rule.id, f"the logs lack writes of {lacking} to tell whether {suspect.sentence}")
+        elif rule is only_own_pods_are_bound and self._is_other_scheduler(suspect.sender):
+            tally.skipped["another scheduler has bound them; name its profile with --scheduler-profile"] += 1
+        elif doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):
+            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
             self.violated(rule.id, suspect.sentence, *suspect.about, (suspect.place, justifies))
+
+    def _is_other_scheduler(self, sender: int) -> bool:
+        """Whether a process of kube-scheduler is not the cluster's own: it has another Lease, or else another user."""
+        if leases := {role.lease for role in self.processes.roles(sender)}:
+            return leases != {f"kube-system/{SCHEDULER}"}
+        return self.processes.actors[sender].user != f"system:{SCHEDULER}"
 
     def _has_former_leader(self, suspect: Suspect) -> bool:
         """Whether a former leader has made a write, or has confused its successor."""
@@ -193,13 +210,17 @@ class Controllers(of_logs.Rule):
         former = [unfenced for unfenced in self.unfenced.values() if unfenced.lease.endswith(component)]
         return any(min(leader.writes).time - margin <= time <= leader.latest + margin for leader in former)
 
-    def _find_incomplete(self, tally: Tally, first: int, last: int) -> str:
-        """Return the kinds of which neither watches nor audit logs have all writes between two revisions."""
-        begin, end = self._summary.complete
-        are_all = begin <= first and last <= end and self.clocks.shown_s < SKEW_S
-        audited = self._audited.with_bodies - self._audited.without_bodies if are_all else set()
-        unaudited = sorted(tally.kinds - audited)
-        return ", ".join(kind for kind in unaudited if not self.history.coverage.covers(kind, "", first - 1, last))
+    def _find_incomplete(self, kinds: Set[str], first: int, last: int, scopes: Set[str] | None = None) -> str:
+        """Say of which kinds neither watches nor audit logs have all writes between two revisions, or return ""."""
+        is_ordered = self.clocks.shown_s < SKEW_S
+        if is_ordered and self._summary.complete.covers(first, last, scopes):
+            kinds = kinds - (self._audited.with_bodies - self._unordered)
+        lacking = ", ".join(kind for kind in sorted(kinds) if not self.history.coverage.covers(kind, "", first - 1, last))
+        if not lacking:
+            return ""
+        if not is_ordered or not self._unordered.isdisjoint(kinds):
+            return f"the times in the logs do not order the writes of {lacking}: add a recorded watch"
+        return f"the logs lack writes of {lacking}: add the audit logs of all API servers, or a recorded watch"
 
     def _find_lack(self, tally: Tally) -> str:
         """Return why a rule cannot be reported as holding, or ""."""
@@ -213,9 +234,7 @@ class Controllers(of_logs.Rule):
             return TOO_FEW_VERSIONS
         if not tally.last:
             return "no writes that it is about"
-        if lacking := self._find_incomplete(tally, tally.first, tally.last):
-            return f"the logs lack writes of {lacking}: add the audit logs of all API servers, or a recorded watch"
-        return ""
+        return self._find_incomplete(tally.kinds, tally.first, tally.last)
 
 
 def _hides_a_step(version: Version) -> bool:

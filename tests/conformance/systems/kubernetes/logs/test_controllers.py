@@ -148,7 +148,11 @@ def test_a_missing_request_makes_a_violation_uncertain():
     del logs.audit[-1]
     logs.write(CONTROLLER, "pods", "team/c", spec=SPEC)
     logs.write("admin", "pods", "team/a", spec=SPEC, status={"phase": "Failed", "reason": "Evicted"})
-    assert check(ended(logs)).not_judged["two_pods"].startswith("the logs lack writes of pods to tell whether pod-maker creates")
+    found = check(ended(logs))
+    [write] = found.details.unconfirmed
+    assert (found.properties["two_pods"], write.evidence[0].line) == ("unknown", 5)
+    assert write.evidence[0].what.startswith("the logs lack writes of pods")
+    assert "pod-maker creates Pod team/c" in found.remark
 
 
 def test_writes_without_bodies_get_an_audit_rule():
@@ -265,13 +269,13 @@ def test_a_controller_may_react_to_a_deletion_before_the_pod_is_removed():
     assert verdict(ended(logs), two_pods) == "holds"
 
 
-def test_a_deletion_in_flight_makes_a_violation_uncertain():
+def test_a_deletion_in_flight_hides_no_write_that_is_wrong_in_either_order():
     logs = cluster("a", "b")
     logs.write("admin", "pods", "team/c", spec=SPEC)
     logs.delete("admin", "pods", "team/a", with_status=True)
     logs.write(CONTROLLER, "pods", "team/d", spec=SPEC)
     logs.audit[-2]["stageTimestamp"] = time(logs.now + 1)
-    assert "a deletion was in flight" in check(ended(logs)).not_judged["two_pods"]
+    assert verdict(ended(logs), two_pods) == "violated"
 
 
 def test_a_single_write_is_no_history(tmp_path):

@@ -65,7 +65,8 @@ def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
 
 @pytest.mark.parametrize("servers", [*combinations(SERVERS, 1), *combinations(SERVERS, 2)])
 def test_without_the_log_of_a_server_no_rule_holds_or_is_violated(servers):
-    assert RULES.isdisjoint(check(audit_logs(servers)).properties)
+    verdicts = check(audit_logs(servers)).properties
+    assert {verdicts[id_] for id_ in RULES & verdicts.keys()} <= {Verdict.UNKNOWN}
 
 
 @pytest.mark.long

@@ -174,3 +174,19 @@ def test_a_victim_needs_a_preemptor(cluster, spec, may_preempt):
     victim = cluster.create("victim", nodeName="a")
     cluster.create("urgent", **spec)
     assert bool(cluster.write(SCHEDULER, "pods", victim, None)) != may_preempt
+
+
+@pytest.mark.parametrize(
+    ("version", "is_counted"), [("v1.9.11", False), ("v1.31.2", False), ("v1.32.0-eks-1", True), ("v1.100.0", True)]
+)
+def test_attachments_count_from_release_1_32_on(cluster, version, is_counted):
+    cluster.put("nodes", "a", {}, "", status={"allocatable": {"pods": "9"}, "nodeInfo": {"kubeletVersion": version}})
+    cluster.put("csinodes", "a", {}, "", spec={"drivers": [{"name": "disk", "allocatable": {"count": 1}}]})
+    for name in "old", "new":
+        cluster.put("persistentvolumes", name, {}, "", spec={"csi": {"driver": "disk", "volumeHandle": name}})
+    cluster.put("volumeattachments", "old", {}, "", spec={"nodeName": "a", "source": {"persistentVolumeName": "old"}})
+    claim = cluster.put("persistentvolumeclaims", "data", spec={"volumeName": "new"})
+    claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
+    cluster.settle()
+    found = cluster.place("db", "a", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    assert ("volumes_can_be_attached" in found) == is_counted

@@ -1,0 +1,69 @@
+"""Estimates where audit logs have every request, from the objects that change without one.
+
+Nothing in an audit log says that lines are missing. But an update may have read a version that no logged request has made.
+writes.py reports such gaps here, and logs/rules/controllers.py asks at the end whether a verdict may rest on the logs.
+
+A lost line or two put only their namespaces in doubt. Gaps in more objects suggest that the log of an API server is missing,
+and then any object may lack writes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Set
+from dataclasses import dataclass, field
+from math import inf
+
+from kubeproof.conformance.systems.kubernetes.objects.states import Key
+
+FEW_OBJECTS = 2
+"""Gaps in up to this many objects count as single lost lines."""
+
+
+def name_scope(key: Key) -> str:
+    """Return the part of the cluster that a gap in an object puts in doubt: its namespace, or itself if it has none."""
+    return key[0] or f"/{key[1]}"
+
+
+@dataclass(slots=True)
+class Completeness:
+    """Audit logs are taken to have every request from the revision `first` to `last`, except around the objects with `gaps`.
+
+    The logs of several API servers start and end at different times. A gap outside their `common_time` only narrows the range.
+    """
+
+    common_time: tuple[float, float]
+    first: float = 0
+    last: float = inf
+    gaps: set[Key] = field(default_factory=set)
+    doubted: set[str] = field(default_factory=set)
+    """The scopes of these gaps, and of objects that a failed request has created."""
+    _last_common: int = 0
+
+    def pass_version(self, revision: int, now: float) -> bool:
+        """Advance to the next version, which was written at the time `now`. Return whether the complete range starts anew."""
+        begin, end = self.common_time
+        if now < end:
+            self._last_common = revision
+        starts_anew = self.first == inf and now > begin
+        if starts_anew:
+            self.first = revision
+        return starts_anew
+
+    def note_gap(self, key: Key, now: float) -> None:
+        """Record that an object has changed without a logged request."""
+        begin, end = self.common_time
+        if now <= begin:
+            self.first = inf
+        elif now >= end:
+            self.last = min(self.last, self._last_common)
+        elif len(self.gaps) <= FEW_OBJECTS:
+            self.gaps.add(key)
+            self.doubted.add(name_scope(key))
+
+    def covers(self, first: int, last: int, scopes: Set[str] | None) -> bool:
+        """Whether the logs have all requests between two revisions: in some `scopes`, or with None in the whole cluster."""
+        if first < self.first or last > self.last or len(self.gaps) > FEW_OBJECTS:
+            return False
+        if scopes is None:
+            return not self.doubted
+        return scopes.isdisjoint(self.doubted)

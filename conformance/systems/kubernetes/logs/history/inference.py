@@ -1,0 +1,85 @@
+"""Infers what an accepted write has made of an object, if its audit event lacks the result.
+
+The response to a binding, an eviction or a deletion may have no object, and at the audit level `Request` no response has one.
+But the request and its status code tell the new state. writes.py gets it from here, and uses it until a later response has the
+whole object again.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous, apply_patch
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has_ended, is_deleted, node_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET, SCHEDULER
+
+_STRATEGIC_SENDERS = frozenset({KUBELET, SCHEDULER, "node-controller", "pod-garbage-collector", "node-problem-detector"})
+"""These write the status of pods and nodes with strategic merge patches."""
+_WRITABLE_METADATA = ("labels", "annotations", "finalizers", "ownerReferences")
+_PLAIN_SPEC = frozenset({"replicas", "parallelism", "paused", "suspend", "taints", "unschedulable", "podCIDR", "podCIDRs"})
+"""These fields are stored as they are sent. In a change of any other, the server may fill in defaults."""
+
+
+def apply_outcome(value: Object, outcome: Outcome) -> Object | None:
+    """Return an object after a write, or the same object if it has that effect already. Raise Ambiguous if that is unknown."""
+    if outcome.result == facts.BOUND:
+        return value if node_of(value) else value | {"spec": value.get("spec", {}) | {"nodeName": outcome.node}}
+    if outcome.result == facts.REMOVED:
+        return None
+    if outcome.result in (facts.DELETING, facts.EMPTIED):
+        return _delete(value, outcome)
+    if outcome.result != facts.ACCEPTED or not outcome.sent or outcome.request.verb == "create":
+        raise Ambiguous
+    new = _apply_body(value, outcome)
+    if finalizers(value) and not finalizers(new) and at(value, "metadata", "deletionGracePeriodSeconds") == 0:
+        return None
+    return value if new == value else new
+
+
+def mark_deleted(value: Object, outcome: Outcome, grace_s: int) -> Object:
+    """Return an object with a deletion timestamp."""
+    marks = {"deletionTimestamp": format_timestamp(outcome.ended + grace_s), "deletionGracePeriodSeconds": grace_s}
+    return value if is_deleted(value) else value | {"metadata": value["metadata"] | marks}
+
+
+def _delete(value: Object, outcome: Outcome) -> Object | None:
+    is_pod = outcome.resource == "pods"
+    if is_pod and node_of(value) and not has_ended(value):
+        return mark_deleted(value, outcome, at(value, "spec", "terminationGracePeriodSeconds") or 0)
+    if (is_pod or outcome.result == facts.EMPTIED) and not finalizers(value):
+        return None
+    return mark_deleted(value, outcome, 0)
+
+
+def _apply_body(value: Object, outcome: Outcome) -> Object:
+    """Apply an update or a patch, as far as its subresource may write."""
+    request = outcome.request
+    sent = msgspec.json.decode(outcome.sent)
+    if request.verb == "patch":
+        sent = apply_patch(value, sent, is_strategic=request.sender in _STRATEGIC_SENDERS)
+    if request.subresource == "scale":
+        return _replace_spec(value, value["spec"] | {"replicas": at(sent, "spec", "replicas") or 0})
+    kept = {key: part for key, part in value["metadata"].items() if key not in _WRITABLE_METADATA}
+    metadata = kept | {key: part for key, part in sent["metadata"].items() if key in _WRITABLE_METADATA}
+    if request.subresource == "status":
+        return value | {"metadata": metadata, "status": sent.get("status")}
+    # The body of an update is logged with its defaults.
+    if "spec" not in value or (request.verb == "patch" and _may_get_defaults(value["spec"], sent["spec"])):
+        raise Ambiguous
+    return _replace_spec(value | {"metadata": metadata}, sent["spec"])
+
+
+def _may_get_defaults(old: Object, spec: Object) -> bool:
+    changed = {key for key in old.keys() | spec.keys() if old.get(key) != spec.get(key)}
+    removed = old.keys() - spec.keys()
+    return not changed <= _PLAIN_SPEC or "replicas" in removed or "parallelism" in removed
+
+
+def _replace_spec(value: Object, spec: Object) -> Object:
+    metadata = value["metadata"]
+    if spec != value["spec"] and "generation" in metadata:
+        metadata = metadata | {"generation": metadata["generation"] + 1}
+    return value | {"metadata": metadata, "spec": spec}
