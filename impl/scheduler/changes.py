@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.framework import Change, ObjectInfo, Plugin, PodInfo
+from kubeproof.impl.scheduler.plugins.inter_pod_affinity import InterPodAffinity
 
 SPECIFIC_ABOUT_TAINTS = (
     "TaintToleration",
@@ -25,12 +28,14 @@ def matters(change: Change) -> bool:
     return read is None or read(change.old) != read(change.new)
 
 
-def may_help(plugin: Plugin, pod: PodInfo, change: Change) -> bool:
+def may_help(plugin: Plugin, pod: PodInfo, change: Change, release: Release = MIXED) -> bool:
     """Whether a plugin, which has rejected a pod, may accept it after a change.
 
     Changed taints help in any case, as a new node becomes ready by them (pkg/scheduler/scheduler.go, buildQueueingHintMap).
     """
-    return (plugin.name not in SPECIFIC_ABOUT_TAINTS and _has_new_taints(change)) or plugin.queueing_hint(pod, change)
+    # Only this plugin's hints differ between releases. Those of custom plugins take no such argument.
+    hint = partial(plugin.queueing_hint, release=release) if type(plugin) is InterPodAffinity else plugin.queueing_hint
+    return (plugin.name not in SPECIFIC_ABOUT_TAINTS and _has_new_taints(change)) or hint(pod, change)
 
 
 def _has_new_taints(change: Change) -> bool:

@@ -308,10 +308,8 @@ class Scheduler:
         plugins = self._plugins[queued.pod.scheduler_name]
         rejecting = [plugins[name] for name in queued.rejected_by if name in plugins]
         profile = self._profiles[queued.pod.scheduler_name]
-        if change.release is not profile.release:
-            change = change._replace(release=profile.release)
         trusts_hints = queued.rejected_by and profile.bugs.changes_overlooked
-        return not trusts_hints or any(may_help(each, queued.pod, change) for each in rejecting)
+        return not trusts_hints or any(may_help(each, queued.pod, change, profile.release) for each in rejecting)
 
     # ---- what follows from a decision
 

@@ -8,7 +8,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.framework.infos import NodeInfo, ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.framework.settings import Setting
 from kubeproof.impl.scheduler.framework.snapshot import Snapshot
@@ -82,8 +81,6 @@ class Change(NamedTuple):
     resource: str
     old: ObjectInfo | None
     new: ObjectInfo | None
-    release: Release = MIXED
-    """The release of the scheduler that observes the change."""
 
     def is_update_of(self, pod: PodInfo) -> bool:
         """Whether the pod itself has changed."""

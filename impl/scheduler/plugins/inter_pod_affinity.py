@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.impl.release import Behaviour
+from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -64,7 +64,7 @@ class InterPodAffinity(Plugin):
         weight = arguments.at("hardPodAffinityWeight").number(1, most=100)
         return cls(weight, arguments.at("ignorePreferredTermsOfExistingPods").flag())
 
-    def queueing_hint(self, pod: PodInfo, change: Change) -> bool:
+    def queueing_hint(self, pod: PodInfo, change: Change, release: Release = MIXED) -> bool:
         affinity, old, new = affinity_of(pod), change.old, change.new
         if change.resource == "nodes" and new:
             before = old.labels if old else NO_LABELS
@@ -76,13 +76,13 @@ class InterPodAffinity(Plugin):
             )
         if change.resource != "pods":
             return False
-        requeues_repelled = change.release.has(Behaviour.REPELLED_PODS_REQUEUED)
+        requeues_repelled = release.has(Behaviour.REPELLED_PODS_REQUEUED)
         if change.is_update_of(pod):
             return requeues_repelled and bool(old and new and old.labels != new.labels)
         if any(isinstance(each, PodInfo) and not each.takes_room for each in (old, new)):
             return False
         has_come = _is_selected(affinity.required, new) and not _is_selected(affinity.required, old)
-        repels = _is_selected_by_any if change.release.has(Behaviour.ANY_ANTI_AFFINITY_TERM_REQUEUES) else _is_selected
+        repels = _is_selected_by_any if release.has(Behaviour.ANY_ANTI_AFFINITY_TERM_REQUEUES) else _is_selected
         has_gone = repels(affinity.required_anti, old) and not repels(affinity.required_anti, new)
         rejected_it = new is None and isinstance(old, PodInfo) and repels(affinity_of(old).required_anti, pod)
         return has_come or has_gone or (rejected_it and requeues_repelled)
