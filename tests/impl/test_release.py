@@ -141,6 +141,19 @@ def exclude_a_namespace(release):
     return explore_in(release, "scheduler-excluded-namespace").verdict.value
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("release", "settings", "states"),
+    [
+        ("1.34", "replicas=2 deletions=0", 92),
+        ("1.36", "workload=job fault=none", 242),
+        ("1.37", "workload=cronjob fault=none deletions=0", 223),
+    ],
+)
+def test_pinned_counts_of_failovers(release, settings, states):
+    assert explore_in(release, "failover", settings).details.distinct == states
+
+
 # ---- leader election
 
 

@@ -50,7 +50,7 @@ def test_program(tmp_path):
     done = run("schedule", "--cluster", "-", tmp_path / "nodes", "--pod", "waits", "--json", stdin=json.dumps(listed(*PODS)))
     answer = json.loads(done.stdout)
     assert (answer["node"], answer["verdict"], done.returncode) == ("large", "holds", 0)
-    assert answer.keys() == COMMON | {"pod", "node", "best", "refused", "scores", "preemption", "ignored", "pods"}
+    assert answer.keys() == COMMON | {"pod", "node", "best", "refused", "scores", "preemption", "ignored", "pods", "release"}
     assert answer["scores"].keys() == {"small", "large"}
     reason = {"by": "TaintToleration", "code": "UnschedulableAndUnresolvable", "reasons": ["node(s) had untolerated taint(s)"]}
     assert answer["refused"] == {"closed": reason}
