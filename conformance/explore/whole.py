@@ -51,7 +51,7 @@ class Move(Protocol):
 class Whole(Protocol):
     """The extra method that the system of such a model needs. The methods of a `System` would take several calls per step."""
 
-    def moves(self, state: Any) -> Sequence[Move]:
+    def list_moves(self, state: Any) -> Sequence[Move]:
         """Return all events of a state with their steps."""
 
 
@@ -165,7 +165,7 @@ class WholeExploration:
             if not source % CHECK_EVERY:
                 self._update_statistics()
                 self._limits.check()
-            moves = system.moves(states[source])
+            moves = system.list_moves(states[source])
             for move in moves:
                 if move.beyond is not None:
                     statistics.dropped[move.beyond] = statistics.dropped.get(move.beyond, 0) + 1

@@ -70,7 +70,7 @@ class Executions:
         """Return the state before a seed is chosen."""
         return (Position(),)
 
-    def moves(self, state: Position) -> list[Move]:
+    def list_moves(self, state: Position) -> list[Move]:
         """Return the seeds, or the next step of the chosen one. Seeds after the first violation are not executed.
 
         Further seeds and steps are moves beyond the bounds, so that each result says that it is about a sample.
@@ -87,7 +87,7 @@ class Executions:
 
     def events(self, _component: int, state: Any) -> Iterator[Event]:
         """Yield the event of each move."""
-        return (Event(move.name, move.after.seed) for move in self.moves(state) if move.beyond is None)
+        return (Event(move.name, move.after.seed) for move in self.list_moves(state) if move.beyond is None)
 
     def step(self, _component: int, state: Any, event: Any) -> Step:
         """Take the next transition."""
