@@ -71,6 +71,7 @@ def check_file(
     release: Release | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
+    custom_controllers: Sequence[str] = (),
     jobs: int = 1,
 ) -> Result:
     """Check a file or a folder. `format_` is the name of a format, or None to detect it by content.
@@ -78,7 +79,8 @@ def check_file(
     With `all_violations`, the check continues after the first wrong response. `model` replaces the sequential model of a client
     history. `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has
     several. `cache_lag_s` is how stale the caches of Kubernetes' components may be, and `scheduler_profiles` are further
-    profiles of kube-scheduler. Long audit logs are read by `jobs` processes.
+    profiles of kube-scheduler. The writes of `custom_controllers` are not compared with the reference. Long audit logs are
+    read by `jobs` processes.
     """
 
     def detect() -> tuple[str, Open]:
@@ -88,10 +90,10 @@ def check_file(
                 raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {folder.name}")
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
-            keywords = _select_options(path, folder, invariants, cache_lag_s, scheduler_profiles, jobs)
+            keywords = _select_options(path, folder, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
             return folder.name, partial(_check_folder, folder, Path(path), limits, keywords)
         row, first, blocks = _recognise(path, format_, limits)
-        keywords = _select_options(path, row, invariants, cache_lag_s, scheduler_profiles, jobs)
+        keywords = _select_options(path, row, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
         if release is not None:
             row = _with_release(path, row, release)
         if rules is not None:
@@ -110,11 +112,23 @@ def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
 
 
 def _select_options(
-    path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None, profiles: Sequence[str], jobs: int
+    path: str,
+    row: AnyFormat,
+    invariants: Sequence[object],
+    cache_lag_s: float | None,
+    profiles: Sequence[str],
+    custom: Sequence[str],
+    jobs: int,
 ) -> dict[str, Any]:
     """Return the options that a format takes, as keyword arguments. Raises InvalidInput if the user has set another one."""
     if not isinstance(row, Format) and row.takes_invariants:
-        return {"invariants": invariants, "cache_lag_s": cache_lag_s, "scheduler_profiles": profiles, "jobs": jobs}
+        return {
+            "invariants": invariants,
+            "cache_lag_s": cache_lag_s,
+            "scheduler_profiles": profiles,
+            "custom_controllers": custom,
+            "jobs": jobs,
+        }
     if invariants or profiles:
         options = "--always and --eventually" if invariants else "--scheduler-profile"
         raise InvalidInput(path, None, f"expected logs of Kubernetes with {options}, got {row.name}")
@@ -158,6 +172,7 @@ def check_merged(
     clock_skew: float | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
+    custom_controllers: Sequence[str] = (),
     jobs: int = 1,
 ) -> Result:
     """Check the traces of several servers as one. The result's `line` is None; its evidence names files and lines."""
@@ -175,7 +190,7 @@ def check_merged(
                 raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-        keywords = _select_options(paths[0], row, invariants, cache_lag_s, scheduler_profiles, jobs)
+        keywords = _select_options(paths[0], row, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
         if clock_skew is not None:
             if not (isinstance(row, Format) and row.takes_clock_skew):
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")

@@ -63,6 +63,13 @@ _OPTIONS = (
         "--scheduler-profile", "profiles", multiple=True, metavar="NAME", help="A further profile of kube-scheduler. Repeatable."
     ),
     click.option(
+        "--custom-controller",
+        "custom_controllers",
+        multiple=True,
+        metavar="NAME",
+        help="Check this controller, kube-scheduler or `all` by the rules only, not against the reference. Repeatable.",
+    ),
+    click.option(
         "--jobs",
         type=click.IntRange(min=1),
         metavar="N",
@@ -112,6 +119,7 @@ def check_paths(
     eventually: tuple[str, ...],
     cache_lag_s: float | None,
     profiles: tuple[str, ...],
+    custom_controllers: tuple[str, ...],
     jobs: int | None,
     release: Release | None,
     cluster: Cluster | None,
@@ -133,7 +141,11 @@ def check_paths(
         raise click.UsageError("expected --merge with --clock-skew: the lines of one file are taken in their order")
     invariants = _parse_invariants(always, eventually) if always or eventually else ()
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
-    assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
+    assumed: dict[str, Any] = {
+        "cache_lag_s": cache_lag_s,
+        "scheduler_profiles": profiles,
+        "custom_controllers": custom_controllers,
+    }
     options |= assumed | {"release": release}
     jobs = jobs or available_processors()
     if merge:

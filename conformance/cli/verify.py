@@ -182,7 +182,7 @@ def _make_resumable(job: Job, subject: Subject, unfinished: UnfinishedResults) -
     stamp = "" if is_shipped else hash_input(Path(subject.name))
     if stamp is None or subject.kind == "model" or subject.node:
         return job
-    name = f"{subject.kind} {subject.name} {subject.settings} {stamp}"
+    name = f"{subject.kind} {subject.name} {subject.settings} {subject.custom_controllers} {stamp}"
     return job._replace(judge=lambda path, limits: unfinished.recall_or_check(name, lambda: job.judge(path, limits)))
 
 
@@ -221,8 +221,9 @@ def _make_job(subject: Subject, threads: int | None = None, *, keep_steps: bool 
             return explore_scenario(name, own.make_scenario(), limits, replace(how, refines=subject.refines))
 
     def check(path: str, limits: Limits) -> Result:
-        result = check_file(path, None, limits, jobs=available_processors())
-        return replace(result, details=result.details | CheckDetails(replay=shlex.join(["kubeproof", "check", path])))
+        result = check_file(path, None, limits, custom_controllers=subject.custom_controllers, jobs=available_processors())
+        options = [f"--custom-controller={name}" for name in subject.custom_controllers]
+        return replace(result, details=result.details | CheckDetails(replay=shlex.join(["kubeproof", "check", path, *options])))
 
     match subject.kind:
         case "check":

@@ -33,6 +33,7 @@ def check(
     clock_skew_s: float | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
+    custom_controllers: Sequence[str] = (),
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Checked:
@@ -41,6 +42,7 @@ def check(
     The format is recognised by content. What cannot be read is `invalid`, and the message names the line. `rules` is
     "raft" or "etcd", for a Run of Raft. `clock_skew_s` says how far the clocks in the facts of Raft nodes may differ.
     For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
+    The writes of `custom_controllers` are checked by the rules only, and not compared with the reference.
     """
     from kubeproof.conformance.check import check_file, check_merged
 
@@ -48,7 +50,11 @@ def check(
     limits = Limits(time_limit_s, memory_limit_mb)
     if not names:
         raise TypeError("check() needs a path")
-    assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": scheduler_profiles}
+    assumed: dict[str, Any] = {
+        "cache_lag_s": cache_lag_s,
+        "scheduler_profiles": scheduler_profiles,
+        "custom_controllers": custom_controllers,
+    }
     jobs = available_processors()
     if len(names) == 1 and clock_skew_s is None:
         assumed["release"] = None if release is None else read_release(release)

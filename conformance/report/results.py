@@ -10,10 +10,12 @@ from __future__ import annotations
 import os
 import shlex
 import sys
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
 import click
 from msgspec import UNSET, structs
+from msgspec.structs import asdict
 
 from kubeproof.conformance.report.fields import get_evidence, get_incident, get_line, get_replay_command, get_violations
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -185,6 +187,7 @@ def format_check_result(result: Result, *, all_violations: bool = False) -> list
         return lines
     if isinstance(lag_s := details.cache_lag_s, int | float):
         lines.append(f"{INDENT}assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)")
+    lines += [make_printable(INDENT + line) for line in _format_writes(details)]
     for hazard in (details.former_leaders or [])[:SHOWN_MAX]:
         [write] = hazard.evidence
         lines.append(make_printable(f"{INDENT}hazard: {write.file}:{write.line}: {hazard.property}: {hazard.message}"))
@@ -197,6 +200,25 @@ def format_check_result(result: Result, *, all_violations: bool = False) -> list
         lines.append(f"{INDENT}the audit policy of {details.provider} is fixed: {advice}")
     for rule, names in (details.audit_rules or {}).items():
         lines.append(f"{INDENT}audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
+    return lines
+
+
+def _format_writes(details: CheckDetails) -> list[str]:
+    """Return how many writes of controllers the reference explains, and the first unexplained ones with their diffs."""
+    totals: Counter[str] = Counter()
+    for counts in (details.writes or {}).values():
+        totals += Counter(asdict(counts))
+    if not totals:
+        return []
+    lines = ["writes of controllers: " + ", ".join(f"{count:,} {status}" for status, count in totals.most_common())]
+    for write in [write for write in details.unexplained_writes or () if write.status != "undecided"][:SHOWN_MAX]:
+        lines.append(f"{write.status}: {write.file}:{write.line}: {write.controller}")
+        lines.append(f"  - reference: {write.reference or 'no write'}")
+        lines.append(f"  + logged:    {write.request or 'no write'}")
+        for difference in write.differences[:SHOWN_MAX]:
+            lines += [f"  - {difference.field}: {difference.reference}", f"  + {difference.field}: {difference.logged}"]
+        if write.doubt:
+            lines.append(f"  not proven: {write.doubt}")
     return lines
 
 

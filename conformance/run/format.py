@@ -159,7 +159,7 @@ class WholeFormat(NamedTuple):
     accepts: Callable[[bytes], bool] = lambda _: False
     """Whether a block makes this format the fallback, which gets the file if no other format is recognised soon."""
     takes_invariants: bool = False
-    """Whether its functions have the further arguments `invariants`, `cache_lag_s`, `scheduler_profiles` and `jobs`."""
+    """Whether its functions also take `invariants`, `cache_lag_s`, `scheduler_profiles`, `custom_controllers` and `jobs`."""
 
 
 class FolderFormat(NamedTuple):

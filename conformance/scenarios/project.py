@@ -72,6 +72,8 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     operators: list[Configured] = []
     release: GivenRelease = None
     """The release of Kubernetes for all manifests, scenarios and operators that name none themselves."""
+    custom_controllers: list[str] = []
+    """The controllers in the audit logs of `check` that are not compared with the reference."""
 
 
 class Subject(NamedTuple):
@@ -83,6 +85,7 @@ class Subject(NamedTuple):
     node: str | None = None
     refines: tuple[str, ...] = ()
     settings: tuple[str, ...] = ()
+    custom_controllers: tuple[str, ...] = ()
 
 
 def read_project(folder: Path) -> Project | None:
@@ -192,7 +195,7 @@ def list_subjects(project: Project, folder: Path, release: Release | None = None
     for kind, patterns in (("check", project.check), ("replay", project.replay), ("exploration", project.explore)):
         for name in _expand_patterns(patterns, folder):
             settings = _choose_release(name, release, project.release) if kind == "exploration" else ()
-            yield Subject(kind, name, settings=settings)
+            yield Subject(kind, name, settings=settings, custom_controllers=tuple(project.custom_controllers))
     for entry in project.models:
         yield Subject("model", entry) if isinstance(entry, str) else Subject("model", entry.model, refines=tuple(entry.refines))
     for node in project.nodes:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kubeproof.conformance.catalogue import SUBJECTS
 from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
@@ -48,7 +48,7 @@ def find_checks() -> Iterator[Check]:
         ("operator", IN_OPERATOR_TESTS.rules),
     ):
         yield from (Check(rule.id, command) for rule in rules)
-    for each in PROPERTIES:
+    for each in (*PROPERTIES, EXPLAINED):
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
         yield Check(each.id, "check", each.sentence, source, get_advice(each.id))
     for name in sorted({name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}):

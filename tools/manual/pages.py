@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from pathlib import Path
 
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES as OF_LOGS
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
@@ -52,7 +53,9 @@ def _gap(gap: Gap) -> tuple[str, str, str]:
 TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/kubernetes-logs.md": {
         "properties": partial(
-            table, ("property", "what it says", "what it needs"), [(code(each.id), each.sentence, each.needs) for each in OF_LOGS]
+            table,
+            ("property", "what it says", "what it needs"),
+            [(code(each.id), each.sentence, each.needs) for each in (*OF_LOGS, EXPLAINED)],
         )
     },
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},

@@ -107,6 +107,57 @@ class Incident(Struct):
     """In a report, three sentences: what happened, to what, and the cause that the logs state."""
 
 
+class WriteCounts(Struct):
+    """What became of the writes of one controller when they were compared with the reference."""
+
+    explained: int
+    """The reference sends them from some recent cache, or they change nothing."""
+    unexplained: int
+    """No such cache was found."""
+    undecided: int
+    """The logs lack what is needed to tell."""
+    missing: int
+    """The reference sends them, and they never came."""
+    exempt: int
+    """The reference has no such controller, or it was declared as custom. Only the rules apply to them."""
+
+
+class FieldDifference(Struct):
+    """A field in which a logged write differs from that of the reference. Values are shortened JSON, or `unset`."""
+
+    field: str
+    """Its path."""
+    logged: str
+    """Its value in the log."""
+    reference: str
+    """Its value in the write of the reference."""
+
+
+class UnexplainedWrite(Struct):
+    """A write of a built-in controller that the reference does not explain."""
+
+    controller: str
+    """The controller."""
+    status: str
+    """`unexplained`, `undecided` or `missing`."""
+    file: str
+    """The log."""
+    line: int
+    """The line of the write. For a missing one, that of the change which called for it."""
+    time: float
+    """The time of that line, in seconds since 1970."""
+    what: str
+    """One sentence about it."""
+    request: str | None
+    """Its method and path; null if it is missing."""
+    reference: str | None
+    """The method and path of the nearest write of the reference; null if that writes nothing."""
+    differences: list[FieldDifference]
+    """The fields in which the two differ. A side that does not write the object has its stored values."""
+    doubt: str | None
+    """Why it proves no violation; null if it does."""
+
+
 class CheckDetails(RejectionDetails):
     """The result of `kubeproof check` for a trace, a log or a folder."""
 
@@ -140,6 +191,10 @@ class CheckDetails(RejectionDetails):
     """Writes that break a rule unless the logs lack something, which their evidence names. They make the rule `unknown`."""
     former_leaders: list[PropertyViolation] | UnsetType = UNSET
     """Writes of former leaders that break a rule. Kubernetes allows them, so they are no violations."""
+    writes: dict[str, WriteCounts] | UnsetType = UNSET
+    """For each built-in controller in audit logs, how many of its writes the reference explains."""
+    unexplained_writes: list[UnexplainedWrite] | UnsetType = UNSET
+    """Up to 200 of the other writes, the gravest first."""
     cache_lag_s: int | float | UnsetType | None = UNSET
     """The assumed lag of informer caches in seconds; null if no checked rule depends on it."""
     replay: str | UnsetType = UNSET

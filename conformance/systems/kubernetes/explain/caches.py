@@ -44,6 +44,8 @@ class Cache(View):
         self.lack = ""
         self.updated: set[tuple[Resource, Key]] = set()
         """The objects that the logged writes replace."""
+        self.loses_requests = False
+        """Whether creations and deletions of pods that are not logged fail, as if they had reached no API server."""
         self._namespace = namespace
         self._digests = digests
         self._rereads = rereads
@@ -80,6 +82,8 @@ class Cache(View):
         if keys is None:
             keys = self._selected[resource, index, value] = self.store.select_keys(resource, index, value, self.since, self.until)
             self._check_selection(resource, index, value)
+            if resource == PODS and keys and not self.store.has_kubelets:
+                self.note_lack("the logs lack the kubelets' writes of pods/status")
         return [found for key in keys if (found := self._get_cached(resource, key)) and value in index(found)]
 
     def reread(self, resource: Resource, key: Key) -> Object | None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from itertools import islice
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
@@ -23,6 +24,8 @@ from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.impl.release import SUPPORTED
 
+LOSSY_SYNCS = 40
+"""So many syncs are tried under the assumption that requests were lost."""
 REOPENED = 3
 """A write may continue one of so many syncs before it."""
 REMEMBERED = 20
@@ -92,6 +95,8 @@ class Explainer:
                 return None
             lack = next((search.cache.lack for search in searches if search.cache.lack), lack)
         nearest = min((search.nearest for search in searches if search.nearest), key=lambda miss: miss.distance, default=Miss())
+        if not lack and all(search.has_ended for search in searches) and self._may_follow_loss(call):
+            lack = "the logs lack a write of a pod that the reference sends first; it may have reached no API server"
         if lack:
             return self._report(Status.UNDECIDED, call, nearest, lack)
         return self._report(Status.UNEXPLAINED, call, nearest, self._find_doubt(call, nearest, searches))
@@ -111,6 +116,19 @@ class Explainer:
                 self._explained.update(sync.calls)
                 break
         return started
+
+    def _may_follow_loss(self, call: Call) -> bool:
+        """Whether a status is right if requests of its sync were lost on their way, which no audit log shows."""
+        settings = self._store.settings
+        if call.subresource != "status" or settings.is_complete:
+            return False
+        for count, (_, _, search) in enumerate(islice(_take_turns(self._list_options(call, settings.lag_s, 0)), LOSSY_SYNCS)):
+            self._budget.pay(count, is_decisive=True)
+            self._budget.spent += 1
+            search.cache.loses_requests = True
+            if search.advance():
+                return True
+        return False
 
     def _list_options(self, call: Call, lag_s: float, skew_s: float) -> Iterator[_Option]:
         subject = self._subject

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     Version,
     derive_versions,
 )
-from kubeproof.impl.client.requests import NAMESPACES, POD_DISRUPTION_BUDGETS, RESOURCE_QUOTAS, Object, Resource
+from kubeproof.impl.client.requests import NAMESPACES, POD_DISRUPTION_BUDGETS, PODS, RESOURCE_QUOTAS, Object, Resource
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Index, Key, key_of
 
@@ -34,6 +34,8 @@ PERIOD_S = 60
 """Indexes are narrowed to the objects of such a period, so that a query does not pay for those of other times."""
 SUSPICION_S = 300
 """For so long around a write that is missing, others may be missing without a trace."""
+SILENT_PODS = 3
+"""If so many pods of a node get no status and none does, its kubelet may use an API server whose log is missing."""
 UNKNOWN = object()
 """With a namespace, the value under which every index has the objects whose content is not recorded."""
 SELF_WRITTEN = (POD_DISRUPTION_BUDGETS, RESOURCE_QUOTAS)
@@ -72,6 +74,26 @@ class Store:
             if versions := derive_versions(own, timeline, before.versions.get((resource, key))):
                 self._add(resource, key, versions)
         self._unlogged.sort()
+        self.has_kubelets = settings.is_complete or self._doubt_silent_nodes()
+        """Whether the recording has any status of a pod from a kubelet."""
+
+    def _doubt_silent_nodes(self) -> bool:
+        """Mark the pods of each node whose kubelet is missing from the recording. Return whether any kubelet is present."""
+        reporting = set()
+        bindings = defaultdict(list)
+        for key in self.list_keys(PODS):
+            for version in self.list_versions(PODS, key):
+                with suppress(*MALFORMED):
+                    node = (version.value or {})["spec"]["nodeName"]
+                    if version.call.subresource == "binding":
+                        bindings[node].append(version)
+                    elif version.call.subresource == "status" and not version.call.sender:
+                        reporting.add(node)
+        for node, versions in bindings.items():
+            if node not in reporting and len(versions) >= SILENT_PODS:
+                for version in versions:
+                    version.lack = "the kubelet's writes"
+        return bool(reporting)
 
     def _add(self, resource: Resource, key: Key, versions: list[Version]) -> None:
         first = versions[0]
@@ -195,9 +217,12 @@ def _guess_start(versions: list[Version]) -> None:
         count, known = next((index, version.value) for index, version in enumerate(versions) if version.value)
         start.began = seconds(known["metadata"]["creationTimestamp"])
         start.ended = start.began + 1
+        metadata = known["metadata"] | {"resourceVersion": ANY_REVISION}
+        if versions[count].call.method == "DELETE":
+            metadata.pop("deletionTimestamp", None)
         for version in versions[:count]:
             if version.lack:
-                version.value = known | {"metadata": known["metadata"] | {"resourceVersion": ANY_REVISION}}
+                version.value = known | {"metadata": metadata}
     start.high = versions[1].low - 0.5
     start.began = min(start.began, versions[1].began)
 

@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed
-from kubeproof.impl.client.requests import NAMESPACES, Resource, collection_of
+from kubeproof.impl.client.requests import NAMESPACES, PODS, Resource, collection_of
 from kubeproof.impl.client.view import Key, by_namespace
 from kubeproof.impl.controllers.batches import NAMESPACE_TERMINATING
 
@@ -81,6 +81,8 @@ def _write(subject: Subject, cache: Cache, request: Request, pending: list[Call]
             return _respond(sent[-1], cache)
         if call.method == "PUT" and call.subresource == "status":
             break  # No write is concurrent with that of the status.
+    if cache.loses_requests and request.method in ("POST", "DELETE") and collection_of(request.path)[0] == PODS:
+        return Response(503, FAILURE)
     return _reject(cache, request, body, pending[0].began) if pending else None
 
 

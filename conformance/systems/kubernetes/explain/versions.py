@@ -17,6 +17,7 @@ from operator import attrgetter
 from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.effects import PARTS, apply_call, is_deletion, is_final, mark_evicted
 from kubeproof.impl.client.requests import PODS, Object
+from kubeproof.impl.controllers.pods import is_ready, phase
 
 ANY_REVISION = "0"
 """The resourceVersion of an object whose real one is not recorded."""
@@ -83,10 +84,20 @@ def derive_versions(calls: Sequence[Call], timeline: Timeline, first: Version | 
     for version in _order(calls, timeline, first):
         before = versions[-1] if versions else None
         try:
+            if before and len(versions) > 1 and _are_concurrent(before, version):
+                # A watch may have delivered the effect of either write without that of the other.
+                versions += _evaluate(replace(version), versions[-2])
             versions += _evaluate(version, before)
         except MALFORMED:
             versions.append(replace(version, value=before.value if before else None, lack=NO_BODY))
     return versions
+
+
+def _are_concurrent(first: Version, second: Version) -> bool:
+    """Whether neither revisions nor times order two writes. A binding precedes what reacts to it."""
+    if find_revision(first.call) or find_revision(second.call) or first.call.subresource == "binding":
+        return False
+    return first.value is not None and second.began < first.ended and not _removes(second.call)
 
 
 def _order(calls: Sequence[Call], timeline: Timeline, first: Version | None) -> list[Version]:
@@ -121,7 +132,7 @@ def _order(calls: Sequence[Call], timeline: Timeline, first: Version | None) -> 
         else:
             exact[revision] = replace(timeline.place_revision(call, revision), lack=NO_WRITE)
     known = [version for version in exact.values() if first is None or version.low > first.low]
-    return sorted([*known, *vague], key=lambda version: (version.low, _removes(version.call), version.ended))
+    return sorted([*known, *vague], key=lambda version: (version.low, _removes(version.call), version.began))
 
 
 def _may_have_stored(failed: Call, revision: int, witness: Call) -> bool:
@@ -190,6 +201,9 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
             # If the object was created, other calls soon mention it under its name.
             return [uncertain, replace(version, began=call.ended + UNNAMED_S, ended=call.ended + UNNAMED_S)]
         return [uncertain]
+    if before and old and is_whole and not before.lack and _shows_unlogged_write(old, call):
+        unlogged = replace(version, value=old, began=before.ended, low=before.low, lack=NO_WRITE)
+        return [unlogged, *_evaluate(version, unlogged)]
     if _removes(call):
         if old and call.resource == PODS and old["metadata"].get("deletionGracePeriodSeconds") != 0:
             return _remove_pod(version, apply_call(old, call))
@@ -212,6 +226,18 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
         return _remove_pod(version, new) if call.resource == PODS else [version]
     version.value = new
     return [version]
+
+
+def _shows_unlogged_write(old: Object, call: Call) -> bool:
+    """Whether a response differs from the version before it in something that its own request cannot have changed."""
+    new = call.response or {}
+    if old["metadata"].get("uid") != new["metadata"].get("uid"):
+        return True
+    if call.resource != PODS:
+        return False
+    if old["spec"].get("nodeName") != new["spec"].get("nodeName"):
+        return True
+    return call.subresource != "status" and not _removes(call) and (phase(old), is_ready(old)) != (phase(new), is_ready(new))
 
 
 def _evaluate_unlogged(version: Version, before: Version | None, *, is_whole: bool) -> list[Version]:

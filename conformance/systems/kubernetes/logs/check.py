@@ -19,7 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import SortedFacts
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
@@ -50,11 +50,12 @@ def check_recordings(
     scheduler_profiles: Sequence[str] = (),
     rules: Sequence[OfCluster] | None = None,
     jobs: int = 1,
+    custom_controllers: Sequence[str] = (),
 ) -> TraceVerdicts:
     """Check files that belong to one history. Their blocks may end inside of a line.
 
     `cache_lag_s`, `scheduler_profiles` and `rules` are the Settings of the rules about controllers. Long audit logs are read by
-    `jobs` processes, and then checked by two.
+    `jobs` processes, and then checked by two. The writes of `custom_controllers` are not compared with the reference.
     """
     settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
     checker = LogChecker([*map(_make_invariant_rule, invariants)], settings)
@@ -72,6 +73,12 @@ def check_recordings(
     result = add_invariant_verdicts(
         build_log_result(checker, files, components), checker, files, [invariant.name for invariant in invariants]
     )
+    # A Run is no audit log: its controllers are the reference itself.
+    if files.have_audit_log and checker.context.audited.has_controllers:
+        from kubeproof.conformance.systems.kubernetes.logs.explanations import add_explanations
+
+        with pause_collector():
+            result = add_explanations(result, checker, files, cache_lag_s, custom_controllers, jobs, limits)
     return result._replace(files=[*(file.path for file in sources), *components.paths])
 
 
@@ -82,7 +89,7 @@ def _make_invariant_rule(invariant: Invariant) -> Callable[[Shared], Rule]:
     """
     from kubeproof.conformance.systems.kubernetes.logs.rules.invariants import UsersInvariant
 
-    if invariant.name in {built_in.id for built_in in PROPERTIES} | {rule.id for rule in select_rules_for_logs()}:
+    if invariant.name in {built_in.id for built_in in (*PROPERTIES, EXPLAINED)} | {rule.id for rule in select_rules_for_logs()}:
         raise invariant.make_error("expected another name: a built-in property has this one")
     return partial(UsersInvariant, invariant)
 

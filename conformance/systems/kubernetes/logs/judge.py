@@ -58,7 +58,9 @@ class LogChecker:
     """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
     def __init__(self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings) -> None:
-        self.context = Context(Clocks(), Streams(self._check_event), Processes(), ExternalSorter("ended"), Audited())
+        self.context = Context(
+            Clocks(), Streams(self._check_event), Processes(), ExternalSorter("ended"), Audited(), ExternalSorter("ended")
+        )
         self.history = History(self.context.clocks, Coverage())
         self.findings = Findings()
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})

@@ -167,6 +167,25 @@ class Outcome(Struct, array_like=True, gc=False, tag=2):
     sent: bytes = b""
 
 
+class Exchange(Struct, array_like=True, gc=False, tag=3):
+    """An audited request with both its bodies, which the reference is to explain or to read (explanations.py).
+
+    `agent` and `user` are empty unless the controller manager or the scheduler has sent it.
+    """
+
+    ended: float
+    request: Request
+    group_version: str
+    plural: str
+    namespace: str
+    name: str
+    code: int
+    sent: bytes
+    content: bytes
+    agent: str
+    user: bytes
+
+
 Fact = Sighting | Listing | Outcome
 
 

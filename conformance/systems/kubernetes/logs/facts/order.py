@@ -21,7 +21,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 import msgspec
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange, Fact, Sighting
 
 RUN_BYTES = 16 << 20
 """This many bytes of facts are sorted in memory and written together."""
@@ -30,7 +30,7 @@ FACT_BYTES = 800
 FACTS_PER_BATCH = 200
 """This many facts are written and read at a time."""
 
-AnyFact = TypeVar("AnyFact", bound=Fact)
+AnyFact = TypeVar("AnyFact", bound=Fact | Exchange)
 Key = Callable[[Any], Any]
 
 
@@ -71,7 +71,7 @@ class Spill:
 
 
 _encode = msgspec.msgpack.Encoder().encode
-_decode: Callable[[bytes], tuple[list[Any], list[int]]] = msgspec.msgpack.Decoder(tuple[list[Fact], list[int]]).decode
+_decode: Callable[[bytes], tuple[list[Any], list[int]]] = msgspec.msgpack.Decoder(tuple[list[Fact | Exchange], list[int]]).decode
 
 
 def _omit_repeated(batch: list[Fact]) -> list[int]:

@@ -213,6 +213,12 @@ PROPERTIES = (
     ),
 )
 """In the order in which violations are reported: a cause before what may follow from it."""
+EXPLAINED = Property(
+    "writes_are_explained",
+    "Each write of a built-in controller is one that the reference sends from some recent cache, and none is left out.",
+    "audit logs with writes of the controller manager or the scheduler",
+)
+"""It is decided after the rules, by explanations.py."""
 
 
 class Finding(NamedTuple):

@@ -17,7 +17,16 @@ from msgspec import Raw
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Listing, Malformed, Outcome, Request, Scope, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import (
+    Exchange,
+    Fact,
+    Listing,
+    Malformed,
+    Outcome,
+    Request,
+    Scope,
+    Sighting,
+)
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Document, Fields, decode_document, parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
@@ -38,6 +47,8 @@ class Audited:
     is_simulated: bool = False
     provider: str = ""
     """The provider of the managed cluster whose export the logs are."""
+    has_controllers: bool = False
+    """Whether they have a write of the controller manager or the scheduler."""
 
 
 class Context(NamedTuple):
@@ -49,6 +60,7 @@ class Context(NamedTuple):
     renewals: ExternalSorter[Outcome]
     """The accepted updates of Leases by electors."""
     audited: Audited
+    exchanges: ExternalSorter[Exchange]
 
 
 class SortedFacts(NamedTuple):

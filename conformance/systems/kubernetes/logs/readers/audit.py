@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
     read_deleted_uid,
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_loss, is_mutated
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Page, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange, Fact, Outcome, Page, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     EVENTS,
     NODE_LEASES,
@@ -67,6 +67,7 @@ COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
 """Others write only some fields of what they are sent."""
 MAX_CACHED_READS = 200
 """The decoded responses to the latest gets of this many objects are cached."""
+BUILT_IN_AGENTS = ("kube-controller-manager/", "kube-scheduler/")
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 
 
@@ -76,6 +77,7 @@ class _Reference(Fields, frozen=True):
     name: str = ""
     uid: str = ""
     api_group: str = ""
+    api_version: str = ""
     resource_version: str = ""
     subresource: str = ""
 
@@ -132,6 +134,7 @@ class AuditReader:
         self._processes = context.processes
         self._renewals = context.renewals
         self._audited = context.audited
+        self._exchanges = context.exchanges
         self.servers = servers or Servers(context.clocks, context.processes)
         self._reads: dict[str, tuple[bytes, Document]] = {}
 
@@ -164,6 +167,8 @@ class AuditReader:
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
         if is_election and verb == "get":
             self._note_lease(event, reference, request)
+        if verb != "list" and (resource != "leases" or verb == "delete"):
+            self._keep_exchange(event, reference, request, status.code)
 
         if not 200 <= status.code < 300:
             return _read_failure(event, reference, status, request, resource)
@@ -197,6 +202,37 @@ class AuditReader:
         if is_election and verb != "delete":
             self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
         return found
+
+    def _keep_exchange(self, event: AuditEvent, reference: _Reference, request: Request, code: int) -> None:
+        """Keep a write of a built-in controller, or a request that shows what such a controller may have seen."""
+        is_built_in = event.user_agent.startswith(BUILT_IN_AGENTS)
+        if request.verb == "get":
+            # Kubelets and standbys read their own objects all the time, and these reads add nothing.
+            if code != 200 or not event.response_object or not (is_built_in or reference.resource == "pods"):
+                return
+        elif is_built_in:
+            self._audited.has_controllers = True
+        elif 300 <= code < 500:
+            return
+        sent = bytes(event.request_object)
+        has_options = request.verb.startswith("delete") or reference.subresource == "eviction"
+        if is_dry_run(event.uri) or (has_options and b'"dryRun"' in sent):
+            return
+        version = reference.api_version or "v1"
+        exchange = Exchange(
+            request.ended,
+            request,
+            f"/apis/{reference.api_group}/{version}" if reference.api_group else f"/api/{version}",
+            reference.resource,
+            reference.namespace,
+            reference.name,
+            code,
+            sent,
+            bytes(event.response_object),
+            event.user_agent if is_built_in else "",
+            bytes(event.user) if is_built_in else b"",
+        )
+        self._exchanges.add((exchange,))
 
     def _decode_read(self, event: AuditEvent, place: int) -> tuple[bytes, Document]:
         """Decode the response to a get, with a cache: kubelets and standbys get the same version again and again."""

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange, Malformed, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import Extent, ExternalSorter, Spill
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context, SortedFacts
@@ -50,6 +50,7 @@ class _Summary(NamedTuple):
     versioned: list[Extent]
     timed: list[Extent]
     renewals: list[Extent]
+    exchanges: list[Extent]
     export_lines: Sequence[int] = ()
     """If the piece is of an export, the lines of its events."""
 
@@ -128,10 +129,12 @@ class ParallelReader:
         self._context.processes.merge(summary.processes, actors)
         audited.with_bodies |= summary.audited.with_bodies
         audited.without_bodies |= summary.audited.without_bodies
+        audited.has_controllers |= summary.audited.has_controllers
         read = partial(_read_renumbered, spill, lines.place, self._servers.number, actors)
         self._facts.versioned.adopt(summary.versioned, read)
         self._facts.timed.adopt(summary.timed, read)
         self._facts.renewals.adopt(summary.renewals, read)
+        self._context.exchanges.adopt(summary.exchanges, read)
         for place in summary.cut:
             lines.note_cut(lines.place + place)
         for place, line in summary.others.items():
@@ -153,7 +156,7 @@ def _summarise_records(spill: Spill, boundary: Boundary, piece: list[bytes]) -> 
 def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
     """Read a piece in a worker. Return None if it has an error."""
     facts = SortedFacts(ExternalSorter("at", inf), ExternalSorter("ended", inf), ExternalSorter("ended", inf))
-    context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited())
+    context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited(), ExternalSorter("ended", inf))
     journal = Journal(context.clocks, context.processes)
     others: dict[int, bytes] = {}
     lines = Lines(AuditReader(context, journal), context.streams, 0, others.__setitem__)
@@ -164,7 +167,17 @@ def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
         return None
     versioned, timed, renewals = [ordered.hand_over(spill) for ordered in facts]
     return _Summary(
-        lines.place, lines.events, lines.cut, others, journal, context.processes, context.audited, versioned, timed, renewals
+        lines.place,
+        lines.events,
+        lines.cut,
+        others,
+        journal,
+        context.processes,
+        context.audited,
+        versioned,
+        timed,
+        renewals,
+        context.exchanges.hand_over(spill),
     )
 
 
@@ -172,7 +185,7 @@ def _read_renumbered(spill: Spill, place: int, clock: int, actors: dict[int, int
     """Load a worker's batch, and convert its line, clock and actor numbers to those of the whole log."""
     batch = spill.read(extent)
     for fact in batch:
-        if type(fact) is not Outcome:
+        if type(fact) not in (Outcome, Exchange):
             fact.place += place
         if (request := fact.request) is not None:
             request.place += place

@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
 from kubeproof.conformance.systems.kubernetes.logs.history.sequence import Sequencer
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
     LONGEST_LAG_S,
+    RENEWAL_S,
     Settings,
     Summary,
     Suspect,
@@ -77,6 +78,9 @@ class Controllers(of_logs.Rule):
         self.unchecked: dict[str, str] = {}
         self.hazards: list[tuple[str, str, int]] = []
         self.unconfirmed: dict[str, list[Suspect]] = {}
+        self.pauses: list[float] = []
+        """The times at which a leader has renewed its Lease too late, so that its caches may be behind."""
+        self._renewed: dict[str, float] = {}
         self._audited = audited
         self._unordered: set[str] = set()
         """The kinds with writes that have neither a version nor a start, as on GKE. Others may react before such a write ends."""
@@ -108,6 +112,9 @@ class Controllers(of_logs.Rule):
         if write is not None:
             if life.name in COMPONENT_LEASES:
                 self._announce_later(Renewed(life.name, write.began))
+                if write.ended > self._renewed.get(life.name, write.ended) + 2 * RENEWAL_S:
+                    self.pauses.append(write.ended)
+                self._renewed[life.name] = write.ended
             if write.is_new:
                 self._sequencer.pass_write(write)
         if life.resource in IGNORED_RESOURCES:
@@ -124,6 +131,7 @@ class Controllers(of_logs.Rule):
     def responded(self, outcome: Outcome, _window: Window) -> None:
         if outcome.result == facts.CONFLICT and outcome.name in COMPONENT_LEASES:
             self._rejected.append(outcome)
+            self.pauses.append(outcome.ended)
         may_have_written = outcome.request.verb != "get" and outcome.result in (*facts.SUCCESSES, facts.UNKNOWN)
         if may_have_written and outcome.request.sender and outcome.resource not in IGNORED_RESOURCES:
             self._sequencer.take_outcome(outcome)

@@ -1,0 +1,202 @@
+"""Has the reference explain the writes of built-in controllers in audit logs, and adds the outcome to the result of a check.
+
+The engine is kubernetes/explain/. This module gives it the requests that audit.py has kept, tells it what the rest of the log
+checker knows about restarts, leaders and clocks, and turns its account into the property `writes_are_explained`. It loads the
+controllers and the API's kinds, so check.py imports it only for logs that have such writes.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
+from functools import lru_cache
+from itertools import chain
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.run.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.format import TraceVerdicts, Violation
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.explain.wording import describe_finding, format_path, format_value
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, KEPT
+from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
+from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
+from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMPONENT_LEASES
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.impl.client.requests import Resource
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.release import SUPPORTED, Release
+
+METHODS = {"get": "GET", "create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
+USUAL_REQUEST_S = 0.005
+LISTED = 200
+"""A result lists at most so many writes, the gravest first."""
+ADVICE = (
+    "Compare the write with that of the reference. If this controller is not Kubernetes' own, or has other feature gates, "
+    "declare it with --custom-controller. If its cache may have been older, say so with --cache-lag."
+)
+
+
+def add_explanations(
+    result: TraceVerdicts,
+    checker: LogChecker,
+    files: Sources,
+    lag_s: float | None,
+    custom: Collection[str],
+    jobs: int,
+    limits: Limits,
+) -> TraceVerdicts:
+    """Return a result with the account of all writes of built-in controllers."""
+    calls = _decode_calls(chain.from_iterable(checker.context.exchanges))
+    if checker.context.audited.provider == GKE:
+        calls = (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
+    account = explain_writes(calls, _build_settings(checker, lag_s, custom), jobs=jobs, check=limits.check)
+    _require_known(custom, account)
+    findings = sorted(account.findings, key=lambda finding: (finding.status is Status.UNDECIDED, bool(finding.doubt)))
+    listed = [_list_write(finding, files) for finding in findings[:LISTED]]
+    result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
+    proven = [write for write in listed if write.doubt is None]
+    if proven:
+        violations = [*result.violations, *[_build_violation(write, files) for write in proven[:KEPT]]]
+        return result._replace(properties={**result.properties, EXPLAINED.id: Verdict.VIOLATED}, violations=violations)
+    if listed and listed[0].status != Status.UNDECIDED:
+        first = listed[0]
+        where = f"{first.file}:{first.line}" if files.are_several else f"line {first.line}"
+        remark = "; ".join(filter(None, (f"{where}: {first.what} ({first.doubt})", result.remark)))
+        return result._replace(properties={**result.properties, EXPLAINED.id: Verdict.UNKNOWN}, remark=remark)
+    if findings:
+        ((why, _),) = Counter(finding.doubt for finding in findings).most_common(1)
+        lack = f"{len(findings):,} {'write' if len(findings) == 1 else 'writes'} could not be checked: {why}"
+        return result._replace(not_judged={**result.not_judged, EXPLAINED.id: lack})
+    if any(status is Status.EXPLAINED for _, status in account.counts):
+        return result._replace(properties={**result.properties, EXPLAINED.id: Verdict.HOLDS})
+    return result._replace(not_judged={**result.not_judged, EXPLAINED.id: f"it needs {EXPLAINED.needs}"})
+
+
+def _require_known(custom: Iterable[str], account: Account) -> None:
+    """Raise InvalidInput for the name of a custom controller that neither the reference nor the logs have."""
+    known = {ALL, SCHEDULER, *[controller for controller, _ in account.counts]}
+    known |= {name for subject in SUBJECTS for name in (subject.name, subject.sender) if name}
+    require_known("--custom-controller", custom, sorted(known))
+
+
+def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection[str]) -> Settings:
+    clocks = checker.history.clocks
+    disturbances = [time for clock in clocks.all for time in clock.restarts[1:]]
+    for lease in COMPONENT_LEASES:
+        disturbances += [tenure.first.time for tenure in checker.shared.tenures if tenure.lease == lease][1:]
+    disturbances += [leader.latest for leader in checker.shared.unfenced.values() if leader.lease in COMPONENT_LEASES]
+    disturbances += checker.controllers.pauses
+    lack = ""
+    if not checker.history.has_lost_nothing():
+        lack = "the store has lost writes"
+    elif clocks.shown_s >= SKEW_S:
+        lack = "the clocks of the API servers differ"
+    elif checker.context.audited.provider == GKE:
+        lack = "GKE does not log when a request began"
+    settings = Settings(disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom)
+    return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)
+
+
+def _decode_calls(exchanges: Iterable[Exchange]) -> Iterator[Call]:
+    """Yield the call of each exchange once, although logs may repeat lines."""
+    simultaneous: set[object] = set()
+    time = 0.0
+    for exchange in exchanges:
+        if exchange.ended != time:
+            time = exchange.ended
+            simultaneous.clear()
+        identity = exchange.request.began, exchange.namespace, exchange.name, exchange.sent, exchange.content
+        if identity not in simultaneous:
+            simultaneous.add(identity)
+            yield _decode_call(exchange)
+
+
+def _decode_call(exchange: Exchange) -> Call:
+    request = exchange.request
+    response = _decode_body(exchange.content)
+    if not isinstance(response, dict) or not isinstance(response.get("metadata"), dict) or response.get("kind") == "Table":
+        response = None
+    name = exchange.name or (str(response["metadata"].get("name", "")) if response else "")
+    return Call(
+        request.place,
+        request.sender if exchange.agent else "",
+        METHODS[request.verb],
+        Resource(exchange.group_version, exchange.plural),
+        Key("" if exchange.plural == "namespaces" else exchange.namespace, name),
+        request.subresource,
+        _decode_body(exchange.sent),
+        exchange.code,
+        response,
+        request.began,
+        request.ended,
+        _read_release(exchange.agent),
+        _read_user(exchange.user),
+    )
+
+
+def _decode_body(content: bytes) -> Any:
+    """Decode a body without managedFields, which the caches of controllers drop, too."""
+    try:
+        body = msgspec.json.decode(content or b"null")
+    except DECODING_ERRORS:
+        return None
+    if isinstance(body, dict) and isinstance(body.get("metadata"), dict):
+        body["metadata"].pop("managedFields", None)
+    return body
+
+
+@lru_cache(maxsize=256)
+def _read_release(agent: str) -> Release | None:
+    """Return the release in a user agent such as kube-scheduler/v1.34.3."""
+    found = re.match(r"[^/]*/v(\d+\.\d+)\.", agent)
+    return Release(found[1]) if found and found[1] in SUPPORTED else None
+
+
+@lru_cache(maxsize=256)
+def _read_user(user: bytes) -> str:
+    return str((_decode_body(user) or {}).get("username", ""))
+
+
+def _count_writes(account: Account) -> dict[str, WriteCounts]:
+    controllers = sorted({controller for controller, _ in account.counts})
+    return {name: WriteCounts(**{status.value: account.counts[name, status] for status in Status}) for name in controllers}
+
+
+def _list_write(finding: Finding, files: Sources) -> UnexplainedWrite:
+    file, line = files.locate(finding.place)
+    return UnexplainedWrite(
+        controller=finding.controller,
+        status=finding.status.value,
+        file=file,
+        line=line,
+        time=finding.time,
+        what=describe_finding(finding),
+        request=finding.request or None,
+        reference=finding.reference or None,
+        differences=[
+            FieldDifference(format_path(path), format_value(logged), format_value(reference))
+            for path, logged, reference in finding.differences[:KEPT]
+        ],
+        doubt=finding.doubt or None,
+    )
+
+
+def _build_violation(write: UnexplainedWrite, files: Sources) -> Violation:
+    reason = write.what if files.are_several else f"line {write.line}: {write.what}"
+    evidence = Evidence(write.file, write.line, "the reference sends this write from no recent cache")
+    return Violation(EXPLAINED.id, reason, [evidence], advice=ADVICE)

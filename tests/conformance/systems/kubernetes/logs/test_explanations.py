@@ -1,0 +1,237 @@
+"""`check` on audit logs of the reference, with planted mistakes and gaps, and on those of the real controllers."""
+
+import json
+from functools import cache
+from random import Random
+
+import pytest
+
+from benchmarks.explain_speed import AuditedCluster, build_template, write_log
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.run.details.check import FieldDifference
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.explain import engine, search
+from kubeproof.impl.client.requests import DEPLOYMENTS, SERVICES, STATEFUL_SETS
+from tests.commands import run
+from tests.recorded import TESTDATA, list_recorded, needs_recordings
+
+ID = "writes_are_explained"
+TRIALS = TESTDATA / "trials" / "audit"
+
+
+@cache
+def record_text(workloads, pause_s):
+    cluster = AuditedCluster()
+    for number in range(workloads):
+        cluster.roll_out(f"web-{number}")
+        cluster.run_for(pause_s)
+    cluster.change(DEPLOYMENTS, "web-0", replicas=3)
+    return json.dumps(cluster.events)
+
+
+def record(workloads=1, pause_s=20):
+    return json.loads(record_text(workloads, pause_s))
+
+
+def select(events, verb, resource, subresource=""):
+    wanted = {"resource": resource, "subresource": subresource}.items()
+    return [event for event in events if event["verb"] == verb and wanted <= event["objectRef"].items()]
+
+
+def plant_image(events):
+    """Give the last new pod the old image, and return its line."""
+    event = select(events, "create", "pods")[-1]
+    name = event["responseObject"]["metadata"]["name"]
+    later = [other["responseObject"] for other in events if other["objectRef"]["name"] == name and "responseObject" in other]
+    for pod in (event["requestObject"], event["responseObject"], *later):
+        pod["spec"]["containers"][0]["image"] = "app:1"
+    return events.index(event) + 1
+
+
+def list_statuses(result):
+    return {write.status for write in result.details.unexplained_writes}
+
+
+@pytest.fixture
+def check(tmp_path):
+    return lambda events, **options: check_file(write_log(tmp_path / "audit.log", events), None, Limits(), **options)
+
+
+@pytest.fixture
+def syncs(monkeypatch):
+    """The numbers of the objects that each sync has read."""
+    reads = []
+    run_sync = search.run_sync
+
+    def count(subject, attempt, *further):
+        sync = run_sync(subject, attempt, *further)
+        reads.append(sum(map(len, attempt.view.read.values())))
+        return sync
+
+    monkeypatch.setattr(search, "run_sync", count)
+    return reads
+
+
+def test_each_write_is_counted_once_for_its_controller(check):
+    events = record()
+    result = check(events + events[-3:])
+    assert result.details.properties[ID] is Verdict.HOLDS
+    senders = [event["userAgent"].rpartition("/")[2] for event in events if event["userAgent"] != "kubectl"]
+    explained = {name: counts.explained for name, counts in result.details.writes.items()}
+    assert explained == {name: senders.count(name) for name in senders}
+
+
+@pytest.mark.parametrize("policy", ["complete", "EKS", "only accepted writes"])
+def test_a_wrong_image_is_shown_with_its_line_and_diff(check, policy):
+    events = [event for event in record() if event["responseStatus"]["code"] < 300 or policy != "only accepted writes"]
+    if policy == "EKS":
+        for event in select(events, "patch", "pods", "status"):
+            del event["responseObject"]
+    line = plant_image(events)
+    result = check(events)
+    write = result.details.unexplained_writes[0]
+    assert (result.verdict, result.property, result.details.line, write.line) == (Verdict.VIOLATED, ID, line, line)
+    assert write.differences == [FieldDifference("spec.containers[0].image", '"app:1"', '"app:2"')]
+    assert [other.line for other in result.details.unexplained_writes if other.status != "undecided"] == [line]
+    assert '+ spec.containers[0].image: "app:1"' in "\n".join(format_check_result(result))
+
+
+def test_an_unknown_release_proves_nothing(check):
+    events = json.loads(record_text(1, 20).replace("/v1.36.", "/v1.99."))
+    plant_image(events)
+    result = check(events)
+    assert list_statuses(result) == {"undecided"}
+    assert ID in result.details.not_judged
+
+
+def test_a_difference_without_consequences_is_unknown(check):
+    events = record()
+    for side in ("requestObject", "responseObject"):
+        select(events, "create", "pods")[-1][side]["metadata"]["annotations"] = {"a": "b"}
+    result = check(events)
+    assert result.verdict is Verdict.UNKNOWN
+    assert "metadata.annotations.a" in result.message
+
+
+def test_a_custom_controller_gets_only_the_rules(check):
+    events = record()
+    plant_image(events)
+    result = check(events, custom_controllers=["replicaset-controller"])
+    counts = result.details.writes["replicaset-controller"]
+    assert result.verdict is Verdict.HOLDS
+    assert counts.exempt > counts.explained == 0
+    assert check(events, custom_controllers=["replicaset-controler"]).verdict is Verdict.INVALID
+
+
+@pytest.mark.long
+def test_custom_controllers_are_an_option_and_a_key(tmp_path):
+    events = record()
+    plant_image(events)
+    path = write_log(tmp_path / "audit.log", events)
+    (tmp_path / "kubeproof.toml").write_text('check = ["audit.log"]\ncustom_controllers = ["all"]')
+    assert run(["check", path]).returncode == 1
+    assert run(["check", path, "--custom-controller", "all"]).returncode == 0
+    assert run(["verify"], tmp_path).returncode == 0
+
+
+def test_a_write_that_never_came_is_unknown(check):
+    cluster = AuditedCluster()
+    cluster.create(STATEFUL_SETS, "db", selector={"matchLabels": {"app": "db"}}, template=build_template("db", "db:1"))
+    cluster.stop("manager")
+    cluster.change(STATEFUL_SETS, "db", replicas=2)
+    line = len(cluster.events)
+    assert check(cluster.events).verdict is Verdict.HOLDS
+    cluster.run_for(100)
+    cluster.create(SERVICES, "other", ports=[{"port": 80}])
+    result = check(cluster.events)
+    [write] = result.details.unexplained_writes
+    assert result.verdict is Verdict.UNKNOWN
+    assert (write.status, write.line, write.reference) == ("missing", line, "POST /api/v1/namespaces/shop/pods")
+
+
+def test_an_update_that_timed_out_may_have_been_stored(check):
+    events = record()
+    event = select(events, "update", "endpoints")[1]
+    event |= {"responseStatus": {"code": 504}, "responseObject": None}
+    assert check(events).details.properties[ID] is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("step", [pytest.param(13, marks=pytest.mark.long), pytest.param(1, marks=pytest.mark.slow)])
+def test_gaps_raise_no_alarm(check, step):
+    events = record()
+    kubelets = select(events, "patch", "pods", "status")
+    assert list_statuses(check([event for event in events if event not in kubelets])) == {"undecided"}
+    for index in range(1, len(events) - 1, step):
+        bare = {name: value for name, value in events[index].items() if not name.endswith("Object")}
+        for damaged in (events[index:], [*events[:index], bare, *events[index + 1 :]]):
+            assert list_statuses(check(damaged)) <= {"undecided"}, index
+
+
+@pytest.mark.long
+def test_each_wrong_count_is_found_within_the_budget(check, syncs, monkeypatch):
+    monkeypatch.setattr(engine, "TASK_WRITES", 1)
+    events = record()
+    wrong = select(events, "update", "deployments", "status")
+    for number, event in enumerate(wrong):
+        event["requestObject"]["status"]["readyReplicas"] = 100 + number
+    flagged = [write for write in check(events).details.unexplained_writes if write.status == "unexplained"]
+    assert {write.line for write in flagged} >= {events.index(event) + 1 for event in wrong}
+    assert "the search for a cache was cut off" in {write.doubt for write in flagged}
+    assert len(syncs) < 30 * len(events)
+
+
+@pytest.mark.long
+def test_the_work_is_linear_in_the_workloads(check, syncs):
+    check(record(1, 0))
+    one = sum(syncs)
+    syncs.clear()
+    check(record(4, 0))
+    assert 2 * one < sum(syncs) <= 4 * one
+
+
+@pytest.mark.long
+def test_segments_and_workers_change_no_result(check, monkeypatch):
+    events = record(3, 600)
+    plant_image(events)
+    whole = check(events).details
+    monkeypatch.setattr(engine, "SEGMENT_CALLS", 10)
+    monkeypatch.setattr(engine, "TASK_WRITES", 50)
+    split = check(events, jobs=2).details
+    assert (split.writes, split.unexplained_writes) == (whole.writes, whole.unexplained_writes)
+
+
+@pytest.mark.parametrize("seeds", [pytest.param(5, marks=pytest.mark.long), pytest.param(150, marks=pytest.mark.slow)])
+def test_malformed_objects_cause_no_internal_error(check, seeds):
+    for seed in range(seeds):
+        random = Random(seed)
+        events = record()[:30]
+        for event in random.sample(events, 2):
+            parent, name = event, random.choice(["requestObject", "responseObject"])
+            while isinstance(parent[name], dict) and parent[name] and random.random() < 0.75:
+                parent, name = parent[name], random.choice([*parent[name]])
+            parent[name] = random.choice([None, 7, "x", [], [1], {}])
+        assert "internal error" not in check(events).message
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", list_recorded(sorted(path.name for path in TRIALS.glob("no-rule/*"))))
+def test_bugs_without_a_rule_are_found_in_real_logs(name):
+    result = check_file(str(TRIALS / "no-rule" / name), None, Limits())
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, ID)
+
+
+@needs_recordings
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param("trials/audit/real/scaling-during-rollouts", marks=pytest.mark.long),
+        pytest.param("trials/audit/real/indexed-jobs-cloud-policy", marks=pytest.mark.long),
+        *[pytest.param(f"kubernetes/{name}", marks=pytest.mark.slow) for name in ("baseline", "kcm_zombie", "node_dead")],
+    ],
+)
+def test_the_real_controllers_are_explained(name):
+    result = check_file(str(TESTDATA / name), None, Limits())
+    assert list_statuses(result) <= {"undecided"}
+    assert sum(counts.explained for counts in result.details.writes.values()) > 20 * len(result.details.unexplained_writes)
