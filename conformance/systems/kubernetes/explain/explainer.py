@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
 
@@ -26,6 +27,7 @@ from kubeproof.impl.release import SUPPORTED
 
 LOSSY_SYNCS = 40
 """So many syncs are tried under the assumption that requests were lost."""
+OTHER_LIMITS = "the controller follows stricter limits than the logged spec has"
 REOPENED = 3
 """A write may continue one of so many syncs before it."""
 REMEMBERED = 20
@@ -67,6 +69,11 @@ class Explainer:
             if call not in self._explained:
                 check()
                 findings[call] = self._explain(call)
+        for queue in self._queues.values():
+            failed = [(call, finding) for call in queue if call not in self._explained and (finding := findings[call])]
+            with suppress(*MALFORMED):
+                if not self._store.settings.is_complete and self._subject.shows_other_limits(failed, self._store):
+                    findings |= {call: finding._replace(status=Status.UNDECIDED, doubt=OTHER_LIMITS) for call, finding in failed}
         for call in self._positions:
             yield call, None if call in self._explained else findings[call]
 

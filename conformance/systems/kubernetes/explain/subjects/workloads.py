@@ -13,6 +13,7 @@ from functools import partial
 from itertools import takewhile
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
@@ -34,6 +35,7 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import target_of
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Stage, daemon_set
 from kubeproof.impl.controllers.deployment import DEPLOYMENT, deployment_controller
+from kubeproof.impl.controllers.deployment_revisions import MAXIMUM
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.job import JOB, Expectations, job_controller
 from kubeproof.impl.controllers.job_pods import Backoff
@@ -98,6 +100,22 @@ def _start_deployment(attempt: Attempt) -> Steps:
     return attempt.reconcile(deployment_controller(hasher=partial(_read_hash, attempt)))
 
 
+def _rolls_cautiously(findings: Sequence[tuple[Call, Finding]], store: Store) -> bool:
+    """Whether a Deployment records a smaller surge in a ReplicaSet, or repeatedly takes smaller steps than it may."""
+    smaller_steps = 0
+    for call, finding in findings:
+        if call.resource != REPLICA_SETS or finding.reference != finding.request:
+            continue
+        stored = store.find_value(REPLICA_SETS, call.key, call.began)
+        before = stored["spec"]["replicas"] if stored else 0
+        for path, logged, wanted in finding.differences:
+            if path[-1] == MAXIMUM and int(logged) < int(wanted):
+                return True
+            if path == ("spec", "replicas") and min(before, wanted) < logged < max(before, wanted):
+                smaller_steps += 1
+    return smaller_steps > 1
+
+
 def _start_daemon_set(attempt: Attempt) -> Steps:
     return attempt.reconcile(
         daemon_set(partial(_pick_logged, attempt), hasher=partial(_read_hash, attempt), stage=attempt.variant)
@@ -151,6 +169,7 @@ OF_WORKLOADS = (
         rereads=(REPLICA_SETS,),
         digests={PODS: lambda pod: (pod["metadata"].get("ownerReferences"), has_ended(pod))},
         watcher=DEPLOYMENT,
+        shows_other_limits=_rolls_cautiously,
     ),
     Subject(
         STATEFUL_SET.name,

@@ -235,3 +235,9 @@ def test_the_real_controllers_are_explained(name):
     result = check_file(str(TESTDATA / name), None, Limits())
     assert list_statuses(result) <= {"undecided"}
     assert sum(counts.explained for counts in result.details.writes.values()) > 20 * len(result.details.unexplained_writes)
+
+
+@pytest.mark.long
+def test_a_rollout_within_stricter_limits_is_undecided(check):
+    events = json.loads(record_text(1, 20).replace('"maxSurge": "25%"', '"maxSurge": "100%"'))
+    assert list_statuses(check(events)) == {"undecided"}
