@@ -132,7 +132,7 @@ def test_every_option_is_documented(name: str, command: click.Command) -> None:
     sections = re.split(r"^## ", (ROOT / "docs" / "reference" / "commands.md").read_text(), flags=re.MULTILINE)
     section = next(text for text in sections if text.startswith(f"{name}\n"))
     options = [option for each in command.params for option in each.opts if option.startswith("--")]
-    assert [option for option in options if not re.search(rf"[` ]{option}[` ]", section)] == [], "run python -m tools.manual"
+    assert [option for option in options if not re.search(rf"[` ]{option}[`, ]", section)] == [], "run python -m tools.manual"
 
 
 def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytest.CaptureFixture[str]) -> None:

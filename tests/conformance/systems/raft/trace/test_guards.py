@@ -92,7 +92,8 @@ def breaker() -> Breaker:
 def on_the_page() -> dict[str, set[str]]:
     """The guards of each property in docs/reference/traces.md."""
     page = (ROOT / "docs" / "reference" / "traces.md").read_text()
-    rows = [re.findall(r"`([\w.]+)`", line) for line in page.splitlines() if line.startswith("| `")]
+    section = page.partition("### Guards")[2].partition("\n#")[0]
+    rows = [re.findall(r"`([\w.]+)`", line) for line in section.splitlines() if line.startswith("| `")]
     ids = {each.id for each in PROPERTIES}
     return {name: {other for other in row if other in GUARDS} for row in rows for name in row if name in ids and len(row) > 1}
 
