@@ -31,7 +31,7 @@ from kubeproof.conformance.report.fields import (
 )
 from kubeproof.conformance.report.hazards import list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
-from kubeproof.conformance.report.results import format_title, get_field_label, sort_evidence_by_time
+from kubeproof.conformance.report.results import format_title, format_write_diff, get_field_label, sort_evidence_by_time
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
@@ -122,6 +122,7 @@ def _load_template() -> Any:
         "counted": format_property_counts,
         "counts": _count_verdicts,
         "figure": _format_figure,
+        "format_write_diff": format_write_diff,
         "hazards": _draw_hazards,
         "in_time_order": sort_evidence_by_time,
         "incidents": _list_incidents,

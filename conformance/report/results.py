@@ -18,7 +18,7 @@ from msgspec import UNSET, structs
 from msgspec.structs import asdict
 
 from kubeproof.conformance.report.fields import get_evidence, get_incident, get_line, get_replay_command, get_violations
-from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, RejectionDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.details.raft import InteractionDetails
@@ -213,12 +213,17 @@ def _format_writes(details: CheckDetails) -> list[str]:
     lines = ["writes of controllers: " + ", ".join(f"{count:,} {status}" for status, count in totals.most_common())]
     for write in [write for write in details.unexplained_writes or () if write.status != "undecided"][:SHOWN_MAX]:
         lines.append(f"{write.status}: {write.file}:{write.line}: {write.controller}")
-        lines.append(f"  - reference: {write.reference or 'no write'}")
-        lines.append(f"  + logged:    {write.request or 'no write'}")
-        for difference in write.differences[:SHOWN_MAX]:
-            lines += [f"  - {difference.field}: {difference.reference}", f"  + {difference.field}: {difference.logged}"]
+        lines += [f"  {line}" for line in format_write_diff(write, SHOWN_MAX)]
         if write.doubt:
             lines.append(f"  not proven: {write.doubt}")
+    return lines
+
+
+def format_write_diff(write: UnexplainedWrite, max_fields: int | None = None) -> list[str]:
+    """Return the lines of a diff from the reference's write to the logged one."""
+    lines = [f"- reference: {write.reference or 'no write'}", f"+ logged:    {write.request or 'no write'}"]
+    for difference in write.differences[:max_fields]:
+        lines += [f"- {difference.field}: {difference.reference}", f"+ {difference.field}: {difference.logged}"]
     return lines
 
 

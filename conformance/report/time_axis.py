@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -19,8 +19,9 @@ import msgspec
 from msgspec import structs
 
 from kubeproof.conformance.report.fields import get_incident
-from kubeproof.conformance.report.results import INDENT, format_check_result, make_printable
-from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.report.results import INDENT, format_check_result, format_write_diff, make_printable
+from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
+from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
@@ -66,10 +67,12 @@ def format_incident_report(result: Result, *, all_violations: bool = False) -> l
         return lines
     times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]
     form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
+    # The lines of the result have the diffs of unexplained writes.
+    compared = _index_unexplained(result.get_details(CheckDetails))
     story = []
     for time, mark in zip(times, incident.sentences, strict=True):
         story.append(f"{time:{form}} {mark.describe()}")
-        if mark.severity >= Severity.DOUBT and len(mark.diff) <= MAX_DIFF_LINES:
+        if mark.severity >= Severity.DOUBT and len(mark.diff) <= MAX_DIFF_LINES and (mark.file, mark.line) not in compared:
             story += [INDENT + line for line in mark.diff]
     if incident.omitted:
         story.append(f"{incident.omitted:,} more are on the page")
@@ -101,16 +104,40 @@ def format_legend(result: Result) -> str:
 
 
 def _cite_lines(details: CheckDetails) -> Iterator[Citation]:
-    """Yield the lines of all findings. The first line of a violation completes it, and the others have led to it."""
-    for violations, severity in ((details.violations, Severity.VIOLATION), (details.former_leaders, Severity.OUTAGE)):
-        for violation in violations or ():
-            for index, evidence in enumerate(violation.evidence):
-                place = (evidence.file or "", evidence.line or 0)
-                if index == 0:
-                    message = violation.message.removeprefix(f"line {evidence.line}: ")
-                    yield Citation(place, f"{violation.property}: {message}", severity, violation.property)
-                else:
-                    yield Citation(place, evidence.what, Severity.NONE)
+    """Yield the lines of all findings. A write that the reference does not explain is compared with the reference's."""
+    writes = _index_unexplained(details)
+    citations = [
+        *_cite_violations(details.violations or (), Severity.VIOLATION),
+        *_cite_violations(details.unconfirmed or (), Severity.DOUBT),
+        *_cite_violations(details.former_leaders or (), Severity.OUTAGE),
+    ]
+    for place, write in writes.items():
+        if write.doubt:
+            citations.append(Citation(place, f"{write.what} (not proven)", Severity.DOUBT, write.controller))
+        else:
+            citations.append(Citation(place, write.what, Severity.VIOLATION))
+    for citation in citations:
+        if found := writes.get(citation.place):
+            yield citation._replace(diff=format_write_diff(found), is_missing=found.status == "missing")
+        else:
+            yield citation
+
+
+def _index_unexplained(details: CheckDetails) -> dict[tuple[str, int], UnexplainedWrite]:
+    return {(write.file, write.line): write for write in details.unexplained_writes or () if write.status != "undecided"}
+
+
+def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity) -> Iterator[Citation]:
+    """Yield the evidence of violations. The first line of each completes it, and the others have led to it."""
+    caveat = " (not proven)" if severity is Severity.DOUBT else ""
+    for violation in violations:
+        for index, evidence in enumerate(violation.evidence):
+            place = (evidence.file or "", evidence.line or 0)
+            if index == 0:
+                message = violation.message.removeprefix(f"line {evidence.line}: ")
+                yield Citation(place, f"{violation.property}: {message}{caveat}", severity, violation.property)
+            else:
+                yield Citation(place, evidence.what, Severity.NONE)
 
 
 def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:

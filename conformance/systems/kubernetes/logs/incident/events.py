@@ -157,7 +157,7 @@ def _decode_event(place: Place, text: bytes) -> Event:
     object_ = _Object()
     with suppress(*_UNREADABLE):
         object_ = msgspec.json.decode(content, type=_Object)
-    if object_.kind in ("Status", "Scale") or not object_.metadata.name:
+    if object_.kind in ("Status", "Scale", "Table", "PartialObjectMetadata") or not object_.metadata.name:
         object_ = _Object()
         content = b""
     metadata = object_.metadata

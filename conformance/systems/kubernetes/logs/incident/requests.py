@@ -36,7 +36,8 @@ Process = tuple[str, str]
 class Citation(NamedTuple):
     """A line that a result cites. The first one of each `topic`, such as a property, gets a sentence.
 
-    Without a `diff` of its own, it is drawn with what its write has changed.
+    Without a `diff` of its own, it is drawn with what its write has changed. A write that `is_missing` is cited by the line that
+    called for it, whose sender is not to blame.
     """
 
     place: Place
@@ -44,6 +45,7 @@ class Citation(NamedTuple):
     severity: Severity
     topic: str = ""
     diff: Sequence[str] = ()
+    is_missing: bool = False
 
 
 @dataclass(slots=True)
@@ -126,7 +128,8 @@ class _Drawing:
         mark = self._add_diff(TimelineMark(event.time, citation.what, *event.place, kind, severity=int(citation.severity)))
         mark.diff = [*citation.diff] or mark.diff
         self._cited[event.place] = mark
-        self._add_to_process(event, mark)
+        if not citation.is_missing:
+            self._add_to_process(event, mark)
         if citation.topic not in self._topics:
             self._topics.add(citation.topic)
             self._sentences.append(mark)

@@ -6,6 +6,7 @@ close in time may be a coincidence, so it is offered as a sign, and never as the
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import PurePath
@@ -21,6 +22,7 @@ BEFORE_S = 30.0
 AFTER_S = 5.0
 """Or it is this long after it, since clocks differ, and a slow operation is logged when it has ended."""
 MAX_NAMED = 4
+_PROPERTY = re.compile(r"^\w+: ")
 
 
 def summarize_incident(incident: Incident, violation: str) -> list[str]:
@@ -32,9 +34,10 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
         covered = _join([lane.name for lane in incident.lanes] or incident.files or ["no process"])
         return ["The timeline has no failure and no change of leader.", f"It covers {covered}.", "There is no cause to report."]
     main = episode[0]
+    stale_writes = [mark for lane in incident.lanes for mark in lane.marks if mark.kind == "unfenced" and mark.subject]
     return [
-        f"At {_format_time(main)} UTC, {main.what.rstrip('.')}.",
-        f"This affects {_join([mark.subject for mark in episode])}.",
+        f"At {_format_time(main)} UTC, {_PROPERTY.sub('', main.what).rstrip('.')}.",
+        f"This affects {_join([mark.subject for mark in episode + stale_writes])}.",
         _describe_cause(main, _find_sign(main, incident)),
     ]
 
@@ -69,7 +72,7 @@ def _explains_more(mark: TimelineMark, main: TimelineMark) -> bool:
         return False
     if mark.error and mark.depth == Depth.SYMPTOM and not classify_error(mark.error):
         return False  # An unknown error explains only its own line.
-    return mark.depth > (main.depth if main.error else Depth.NONE)
+    return mark.depth > (main.depth if main.error else Depth.TIMEOUT)
 
 
 def _describe_cause(main: TimelineMark, sign: TimelineMark | None) -> str:

@@ -11,6 +11,8 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report import write_report
 from kubeproof.conformance.report.time_axis import build_time_axis, format_incident_report
+from kubeproof.conformance.run.details.check import FieldDifference, UnexplainedWrite, WriteCounts
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
@@ -226,3 +228,27 @@ def test_an_error_stays_text(tmp_path):
     assert b"<img" not in page.getvalue()
     assert b"&lt;img&gt;" in page.getvalue()
     assert "\x07" not in "".join(format_incident_report(result))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("status", "lanes"), [("unexplained", 2), ("missing", 1), ("undecided", 0)])
+def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, lanes):
+    pytest.importorskip("jinja2")
+    result = check_audit_log(tmp_path, MOVED[:1])
+    differences = [FieldDifference("image", logged="<img>", reference="web")]
+    write = UnexplainedWrite("job", status, result.subject, 1, 0, "<img> is odd", "POST /", "POST /", differences, "a gap")
+    result.details.unexplained_writes = [write]
+    result.details.writes = {"job": WriteCounts(1234, 1, 0, 0, 0)}
+    marks = [mark for lane in (build_time_axis(result) or {}).get("lanes", ()) for mark in lane["marks"]]
+    assert [(mark["kind"], mark["diff"][2:]) for mark in marks] == [("doubt", ["- image: web", "+ image: <img>"])] * lanes
+    write_report(page := BytesIO(), [result])
+    assert b"<img" not in page.getvalue()
+    assert b"<td>1,234</td>" in page.getvalue()
+    assert (b"+ image: &lt;img&gt;" in page.getvalue()) == bool(lanes)
+
+
+def test_an_unconfirmed_write_opens_the_report(tmp_path):
+    result = check_audit_log(tmp_path, MOVED[:2])
+    result.details.unconfirmed = [PropertyViolation("rule", "a pod too many", [Evidence(result.subject, 2, "a gap")])]
+    what, subject = format_incident_report(result)[:2]
+    assert (what, subject) == ("At 23:59:32 UTC, a pod too many (not proven).", "This affects Deployment shop/web.")
