@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     has_ended,
     items,
     labels,
+    list_claim_names,
     name,
     namespace,
     node_of,
@@ -40,13 +41,19 @@ Key = tuple[str, str]
 IN, OF, ON = "in", "of", "on"
 """The indexes of objects: by the name of their namespace, the UID of each owner, and the name of their node."""
 REPELS = "repels"
-"""The index of bound pods with a required anti-affinity: by their node, or for a larger domain by the pods that
-they keep away: their namespace or "", and their matchLabels.
-"""
+"""The index of bound pods with a required anti-affinity for their host, by their node."""
+SELECTS = "selects"
+"""The index of budgets, and of bound pods with a wider anti-affinity, by the namespace or "" and the matchLabels they select."""
+NAMES = "names"
+"""The index of pods by their claims, and of autoscalers by their target, each with its namespace."""
+UNBOUND = "unbound"
+"""The index of pods without a node."""
 LABELLED = "labelled"
 """The index of pods by their namespace and each of their labels."""
 UNSETTLED = "unsettled"
 """The index of a Job's pods that are unfinished or have a finalizer. The Job may have thousands of finished ones."""
+_BUDGETS = "poddisruptionbudgets"
+_AUTOSCALERS = "horizontalpodautoscalers"
 
 
 class Unrecorded(Exception):
@@ -80,8 +87,8 @@ class Store:
         """By kind, index and value, the objects that have that value in any of their versions."""
         self.active: Counter[tuple[str, bool]] = Counter()
         """The present number of active pods, by their controller and whether they are ready."""
-        self.repelled_keys: dict[tuple[str, ...], None] = {}
-        """The keys of the matchLabels in the index REPELS. Many workloads use the same few."""
+        self.selector_keys: dict[tuple[str, ...], None] = {}
+        """The keys of the matchLabels in the index SELECTS. Many workloads use the same few."""
 
     def require(self, kind: str, index: str = "", value: str = "", among: Mapping[Key, object] | None = None) -> None:
         """Raise Unrecorded unless all objects of a kind are known, or all that an index has under a value.
@@ -109,6 +116,7 @@ class Store:
                 metadata.get("uid"),
                 metadata.get("ownerReferences"),
                 metadata.get("labels"),
+                new.get("spec") if kind in (_BUDGETS, _AUTOSCALERS) else None,
                 node_of(new),
                 is_running or bool(metadata.get("finalizers")),
             )
@@ -127,10 +135,14 @@ class Store:
         return version
 
     def _index(self, version: Version, value: Object) -> None:
-        version.entries = _compute_index_entries(version.write.kind, value)
-        if version.write.kind == "pods" and node_of(value):
-            self.repelled_keys |= {keys: None for _, keys, _ in _list_repelled(value)}
-        self.keys[version.write.kind, uid(value)] = version.key
+        kind = version.write.kind
+        entries = _compute_index_entries(kind, value)
+        for scope, selector in _list_selectors(kind, value):
+            wanted = at(selector, "matchLabels") or {}
+            entries.add((kind, SELECTS, scope, tuple(wanted), tuple(wanted.values())))
+            self.selector_keys[tuple(wanted)] = None
+        version.entries = entries
+        self.keys[kind, uid(value)] = version.key
         for entry in version.entries:
             self.index.setdefault(entry, {})[version.key] = None
 
@@ -179,25 +191,30 @@ def _compute_index_entries(kind: str, value: Object) -> set[Hashable]:
     entries.add((kind, IN, namespace(value)))
     if kind == "pods":
         entries.update((kind, LABELLED, namespace(value), label) for label in labels(value).items())
+        entries.update((kind, NAMES, namespace(value), claim) for claim in list_claim_names(value))
+        if not node_of(value):
+            entries.add((kind, UNBOUND, ""))
+    elif kind == _AUTOSCALERS:
+        entries.add((kind, NAMES, namespace(value), at(value, "spec", "scaleTargetRef", "name")))
     if node := node_of(value):
         entries.add((kind, ON, node))
         terms = items(value, "spec", "affinity", "podAntiAffinity", REQUIRED) if kind == "pods" else []
         if any(term["topologyKey"] == HOSTNAME for term in terms):
             entries.add((kind, REPELS, node))
-        if terms:
-            entries.update((kind, REPELS, *repelled) for repelled in _list_repelled(value))
     if _is_unsettled(kind, value) and any(owner["kind"] == "Job" for owner in owners(value)):
         entries.add((kind, UNSETTLED, controller(value)))
     return entries
 
 
-def _list_repelled(pod: Object) -> Iterator[tuple[str, tuple[str, ...], tuple[str, ...]]]:
-    """Yield whom a pod keeps out of a domain beyond its node: a namespace or "", and the keys and values of matchLabels."""
-    for term in items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED):
-        if term["topologyKey"] != HOSTNAME:
-            wanted = at(term, "labelSelector", "matchLabels") or {}
-            is_local = "namespaceSelector" not in term and not term.get("namespaces")
-            yield namespace(pod) if is_local else "", (*wanted,), (*wanted.values(),)
+def _list_selectors(kind: str, value: Object) -> Iterator[tuple[str, Object | None]]:
+    """Yield the selectors of an object for the index SELECTS, each after its namespace, or "" if it may have others."""
+    if kind == _BUDGETS:
+        yield namespace(value), at(value, "spec", "selector")
+    elif kind == "pods" and node_of(value):
+        for term in items(value, "spec", "affinity", "podAntiAffinity", REQUIRED):
+            if term["topologyKey"] != HOSTNAME:
+                is_local = "namespaceSelector" not in term and not term.get("namespaces")
+                yield namespace(value) if is_local else "", term.get("labelSelector")
 
 
 def _is_unsettled(kind: str, value: Object) -> bool:
@@ -276,13 +293,26 @@ class Objects:
             pods = [pod for pod in self._read("pods", keys) if namespace(pod) == its_namespace]
         return [pod for pod in pods if wanted <= labels(pod).items()]
 
+    def list_budgets(self, pod: Object) -> list[Object]:
+        """Return the disruption budgets that select a pod, and perhaps others."""
+        found = self._find_selecting(_BUDGETS, pod)
+        self._store.require(_BUDGETS, IN, namespace(pod))
+        return self._read(_BUDGETS, found)
+
+    def list_naming(self, kind: str, target: Object) -> list[Object]:
+        """Return the pods that name a claim, or the autoscalers that name a workload, and perhaps others of its namespace."""
+        keys = self._store.index.get((kind, NAMES, namespace(target), name(target)), {})
+        # A missing version of an autoscaler may have another target, but the claims of a pod never change.
+        self._store.require(kind, IN, namespace(target), keys if kind == "pods" else None)
+        return [value for value in self._read(kind, keys) if namespace(value) == namespace(target)]
+
+    def list_unbound_pods(self) -> list[Object]:
+        """Return the pods without a node."""
+        return [pod for pod in self._select("pods", UNBOUND, "") if not node_of(pod)]
+
     def list_anti_affinity_pods(self, pod: Object) -> list[Object]:
         """Return the pods whose required anti-affinity keeps a pod out of more than their node, and perhaps others."""
-        found: dict[Key, None] = {}
-        for keys in self._store.repelled_keys:
-            values = tuple(map(labels(pod).get, keys))
-            for scope in "", namespace(pod):
-                found |= self._store.index.get(("pods", REPELS, scope, keys, values), {})
+        found = self._find_selecting("pods", pod)
         self._store.require("pods", among=found)
         return self._read("pods", found)
 
@@ -308,6 +338,14 @@ class Objects:
     def include(self, kind: str, values: Sequence[Object]) -> Objects:
         """Return the state with more objects of a kind, which replace those with the same names."""
         return self._overlay(kind, {make_object_key(value): value for value in values})
+
+    def _find_selecting(self, kind: str, pod: Object) -> dict[Key, None]:
+        found: dict[Key, None] = {}
+        for keys in self._store.selector_keys:
+            values = tuple(map(labels(pod).get, keys))
+            for scope in "", namespace(pod):
+                found |= self._store.index.get((kind, SELECTS, scope, keys, values), {})
+        return found
 
     def _overlay(self, kind: str, changes: Mapping[Key, Object | None]) -> Objects:
         return Objects({**self._changes, kind: {**self._changes.get(kind, {}), **changes}}, self._store, self.number)

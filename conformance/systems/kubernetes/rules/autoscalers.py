@@ -18,7 +18,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_active,
     labels,
     name,
-    namespace,
     parse_amount,
     uid,
 )
@@ -52,7 +51,7 @@ def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
     specs = [
         autoscaler["spec"]
         for state in history.iter_recent_states(AUTOSCALERS)
-        for autoscaler in state.all(AUTOSCALERS, namespace(target))
+        for autoscaler in state.list_naming(AUTOSCALERS, target)
     ]
     ranges = [
         (spec.get("minReplicas", 1), spec["maxReplicas"]) for spec in specs if spec["scaleTargetRef"]["name"] == name(target)

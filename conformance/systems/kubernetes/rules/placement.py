@@ -428,7 +428,7 @@ def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Find
         if not volume or not _reaches(node, volume):
             return Violation(f"a node that reaches the volume {get_bound_volume(claim)}", name(node))
         if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
-            for other in _select_placed(cache.pods.all("pods", namespace(pod)), pod):
+            for other in _select_placed(cache.pods.list_naming("pods", claim), pod):
                 if claim_name in list_claim_names(other) and cache.find_node(other):
                     return Violation("one pod", f"{name(other)} and {name(pod)}", claim)
     return True if list_claim_names(pod) else None
@@ -528,7 +528,7 @@ def pods_that_fit_are_bound(history: History) -> Finding:
 def victims_have_lower_priority(write: Write, history: History) -> Finding:
     """The scheduler deletes a pod only while one of higher priority is pending that may preempt.
     Otherwise a priority protects no pod."""
-    versions = [*history.objects.all("pods"), *(other.old for other in history.list_recent_writes("pods") if other.old)]
+    versions = history.objects.list_unbound_pods() + [other.old for other in history.list_known_writes("pods") if other.old]
     is_outranked = any(_may_preempt(pod, write.value) for pod in _select_pending(versions))
     return expect(is_outranked, f"a pending pod that may preempt, with a priority above {_get_priority(write.value)}", "none")
 

@@ -109,7 +109,7 @@ def budgets_are_kept(write: Write, history: History) -> Finding:
         return None
     violation = None
     for state in history.iter_fresh_states(BUDGETS):
-        budgets = [budget for budget in state.all(BUDGETS, namespace(write.value)) if _covers(budget, write.value)]
+        budgets = [budget for budget in state.list_budgets(write.value) if _covers(budget, write.value)]
         finding = _check_budget(budgets[0], history) if budgets else None
         if not isinstance(finding, Violation):
             return finding

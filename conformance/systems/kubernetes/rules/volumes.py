@@ -165,7 +165,7 @@ def claims_in_use_stay(write: Write, history: History) -> Finding:
     if "kubernetes.io/pvc-protection" not in {*finalizers(write.old)} - {*finalizers(write.new)}:
         return None
     for state in history.iter_fresh_states("pods"):
-        if not (users := [name(pod) for pod in state.all("pods", namespace(claim)) if _uses(pod, claim)]):
+        if not (users := [name(pod) for pod in state.list_naming("pods", claim) if _uses(pod, claim)]):
             return True
     return Violation("no pod that uses it", ", ".join(users))
 

@@ -215,6 +215,8 @@ def test_advice_fits_a_managed_cluster(provider, export, tmp_path):
 
 
 def log_workloads(count):
+    """Workloads of one namespace are spread over two zones, lose a pod by an eviction, and are scaled."""
+    ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
     logs = Logs()
     logs.write("admin", "namespaces", "/kube-system")
     logs.write("admin", "namespaces", "/team")
@@ -227,12 +229,21 @@ def log_workloads(count):
         for node in "ab":
             create(logs, name + node, name, affinity={"podAntiAffinity": {REQUIRED: [term]}}, topologySpreadConstraints=spread)
             logs.bind("system:kube-scheduler", f"team/{name}{node}", node)
-            logs.write(KUBELET, "pods", f"team/{name}{node}", verb="patch", status={"phase": "Running"})
+            logs.write(KUBELET, "pods", f"team/{name}{node}", verb="patch", status=ready)
+        logs.write("admin", "poddisruptionbudgets", f"team/{name}", spec={"minAvailable": 1, "selector": term["labelSelector"]})
+        logs.bind("admin", f"team/{name}a", "a")
+        logs.audit[-1]["objectRef"]["subresource"] = "eviction"
+        logs.audit[-1]["requestObject"] = {"kind": "Eviction"}
+        logs.write("admin", "horizontalpodautoscalers", f"team/{name}", spec={"maxReplicas": 3, "scaleTargetRef": {"name": name}})
+        logs.write(
+            "system:serviceaccount:kube-system:horizontal-pod-autoscaler", "replicasets", f"team/{name}", spec={"replicas": 3}
+        )
     return lower(logs.audit)
 
 
 @pytest.mark.long
 def test_work_is_linear_in_the_number_of_workloads():
-    assert decide(log_workloads(2), "anti_affinity_is_kept") == "holds"
+    for rule in "anti_affinity_is_kept", "skew_is_kept", "budgets_are_kept", "autoscalers_keep_their_range":
+        assert decide(log_workloads(2), rule) == "holds"
     few, more, many = (count_lines(partial(check_events, log_workloads(count))) for count in (10, 60, 110))
     assert many - more < 1.03 * (more - few)
