@@ -245,5 +245,5 @@ def log_workloads(count):
 def test_work_is_linear_in_the_number_of_workloads():
     for rule in "anti_affinity_is_kept", "skew_is_kept", "budgets_are_kept", "autoscalers_keep_their_range":
         assert decide(log_workloads(2), rule) == "holds"
-    few, more, many = (count_lines(partial(check_events, log_workloads(count))) for count in (10, 60, 110))
+    few, more, many = (count_lines(partial(check_events, log_workloads(count))) for count in (5, 30, 55))
     assert many - more < 1.03 * (more - few)

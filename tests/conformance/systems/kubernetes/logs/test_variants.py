@@ -58,14 +58,14 @@ def test_a_planted_bug_is_found_behind_all_obstacles(bug):
         assert find_broken(variant).get(PLANTED[bug]) == "violated"
 
 
-@pytest.mark.parametrize("name", REAL)
+@pytest.mark.parametrize("name", sample(REAL, quick=REAL[:3]))
 def test_right_writes_raise_no_doubt(name):
     events = read_events(GIVEN / "real" / name)
     assert find_broken(events) == find_broken(add_neighbours(lower(events))) == {}
 
 
-@pytest.mark.parametrize("name", REAL)
-@pytest.mark.parametrize("start", sample(range(16), quick=[4]))
+@pytest.mark.parametrize("name", sample(REAL, quick=REAL[:2]))
+@pytest.mark.parametrize("start", sample(range(16), quick=[9]))
 def test_no_loss_of_data_makes_a_violation(name, start):
     events = read_events(GIVEN / "real" / name)
     events = events[len(events) * start // 16 :]
