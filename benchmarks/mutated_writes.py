@@ -1,0 +1,247 @@
+"""How many wrong writes of controllers `kubeproof check` notices in a real audit log: mutated_writes LOG [COUNT [SEED]].
+
+Wanted: 95 % in a complete log, and 70 % at the audit policy of EKS. Each mutation alters a value that an accepted write has set,
+or aims a deletion at an object that stayed. It is flagged if the result names its line as a violation, as unconfirmed or as
+unexplained, and does not for the unedited log. Mutations in different namespaces share a log, which saves most of the checks.
+
+Mutations know nothing of controllers, so a few are legal, as when two pods tie for deletion. An altered name refers to nothing.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import random
+import re
+import sys
+import tempfile
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from copy import deepcopy
+from pathlib import Path
+from typing import Any, NamedTuple
+from unittest.mock import patch
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.logs import explanations
+from kubeproof.impl.client.requests import Object
+
+Field = tuple[str | int, ...]
+
+BATCHES = 12
+COMPONENTS = ("kube-controller-manager/", "kube-scheduler/")
+BODIES = ("requestObject", "responseObject")
+FLAGGED = ("violated", "unconfirmed", "unexplained")
+UNALTERED = re.compile(
+    r"^(kind|apiVersion|metadata\.(name|generateName|namespace|uid|resourceVersion|generation))$"
+    r"|managedFields|\$|(?i:time|timestamp|message)$"
+)
+"""The identity of an object, the directives of patches, times and prose."""
+METADATA_ONLY_ON_EKS = ("coordination.k8s.io", "discovery.k8s.io", "resource.k8s.io")
+"""The policy in aws/aws-eks-best-practices lists the groups whose bodies are logged, and these are not among them."""
+
+
+class Mutation(NamedTuple):
+    """One wrong write: its index in the log, a description, and the events that differ because of it."""
+
+    position: int
+    what: str
+    edits: dict[int, Object]
+
+
+def list_values(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
+    """Yield each scalar of a body with its path."""
+    if isinstance(value, dict | list):
+        for key, part in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from list_values(part, (*field, key))
+    elif value not in (None, ""):
+        yield field, value
+
+
+def format_field(field: Field) -> str:
+    """Return a path with dots."""
+    return ".".join(map(str, field))
+
+
+def alter(value: Any) -> Any:
+    """Return another value of the same form."""
+    if isinstance(value, bool):
+        return not value
+    if not isinstance(value, str):
+        return value + 1
+    if value in ("True", "False"):
+        return str(value == "False")
+    altered, count = re.subn(r"^\d+", lambda number: str(int(number[0]) + 1), value)
+    return altered if count else value + "x"
+
+
+def alter_field(body: Any, field: Field, value: Any) -> bool:
+    """Alter a field of a body if it has this value, and tell whether it had."""
+    if (field, value) not in list_values(body):
+        return False
+    for key in field[:-1]:
+        body = body[key]
+    body[field[-1]] = alter(value)
+    return True
+
+
+def get_uid(event: Object) -> str:
+    """Return the uid of the object in a response, or an empty string."""
+    return str(event.get("responseObject", {}).get("metadata", {}).get("uid", ""))
+
+
+def is_controller_write(event: Object) -> bool:
+    """Tell whether this is an accepted write of one object by a built-in controller, other than of a Lease."""
+    if not event.get("userAgent", "").startswith(COMPONENTS) or event["verb"] not in ("create", "update", "patch", "delete"):
+        return False
+    return "requestObject" in event and event["responseStatus"]["code"] < 300 and event["objectRef"]["resource"] != "leases"
+
+
+class Mutator:
+    """Draws mutations of one log."""
+
+    def __init__(self, events: list[Object], seed: int) -> None:
+        self._events = events
+        self._random = random.Random(seed)
+        self._versions: dict[str, list[int]] = defaultdict(list)
+        for position, event in enumerate(events):
+            if get_uid(event):
+                self._versions[get_uid(event)].append(position)
+
+    def draw_batches(self, count: int) -> list[list[Mutation]]:
+        """Return up to `count` mutations of different writes, in batches that have at most one in each namespace."""
+        writes = [position for position, event in enumerate(self._events) if is_controller_write(event)]
+        self._random.shuffle(writes)
+        batches: list[list[Mutation]] = [[] for _ in range(BATCHES)]
+        drawn: Counter[str] = Counter()
+        for position in writes:
+            namespace = self._events[position]["objectRef"].get("namespace", "")
+            if drawn.total() < count and drawn[namespace] < BATCHES and (mutation := self._mutate(position)):
+                batches[drawn[namespace]].append(mutation)
+                drawn[namespace] += 1
+        return [batch for batch in batches if batch]
+
+    def _mutate(self, position: int) -> Mutation | None:
+        if self._events[position]["verb"] == "delete":
+            return self._redirect_deletion(position)
+        return self._alter_write(position)
+
+    def _alter_write(self, position: int) -> Mutation | None:
+        """Alter a value that the write has changed, also in the later versions of the object that keep it."""
+        event = self._events[position]
+        versions = self._versions.get(get_uid(event), [])
+        earlier = [self._events[version]["responseObject"] for version in versions if version < position]
+        changed = set(list_values(event["responseObject" if versions else "requestObject"]))
+        if earlier:
+            changed -= set(list_values(earlier[-1]))
+        sent = list_values(event["requestObject"])
+        choices = [(field, value) for field, value in sent if (field, value) in changed]
+        choices = [(field, value) for field, value in choices if not UNALTERED.search(format_field(field))]
+        if not choices:
+            return None
+        field, value = self._random.choice(choices)
+        edits = {}
+        for later in [position, *[version for version in versions if version > position]]:
+            edited = deepcopy(self._events[later])
+            altered = [alter_field(edited.get(body), field, value) for body in BODIES]
+            if not any(altered):
+                break
+            edits[later] = edited
+        return Mutation(position, f"{format_field(field)}: {value} becomes {alter(value)}", edits)
+
+    def _redirect_deletion(self, position: int) -> Mutation | None:
+        """Delete another object of the collection, which a later response shows as not deleted."""
+        event = deepcopy(self._events[position])
+        deleted = event["responseObject"]
+        staying = [
+            other
+            for other in self._list_staying(position)
+            if other["kind"] == deleted["kind"] and other["metadata"].get("namespace") == deleted["metadata"].get("namespace")
+        ]
+        if not staying:
+            return None
+        other = self._random.choice(staying)
+        name = other["metadata"]["name"]
+        marks = {key: value for key, value in deleted["metadata"].items() if key.startswith(("deletion", "resourceVersion"))}
+        event["requestURI"] = f"{event['requestURI'].rpartition('/')[0]}/{name}"
+        event["objectRef"]["name"] = name
+        event["responseObject"] = other | {"metadata": other["metadata"] | marks}
+        if "preconditions" in event["requestObject"]:
+            event["requestObject"]["preconditions"] = {"uid": other["metadata"]["uid"]}
+        return Mutation(position, f"deletes {name} instead", {position: event})
+
+    def _list_staying(self, position: int) -> Iterator[Object]:
+        for versions in self._versions.values():
+            earlier = [self._events[version]["responseObject"] for version in versions if version < position]
+            later = [self._events[version]["responseObject"] for version in versions if version > position]
+            if earlier and later and position not in versions and "deletionTimestamp" not in later[0]["metadata"]:
+                yield earlier[-1]
+
+
+def lower_to_eks(event: Object) -> Object:
+    """Return an event without the bodies that EKS omits."""
+    target = event.get("objectRef", {})
+    if event["level"] == "Metadata" or target.get("apiGroup") in METADATA_ONLY_ON_EKS:
+        return {key: part for key, part in event.items() if key not in BODIES} | {"level": "Metadata"}
+    is_kubelet_status = target.get("subresource") == "status" and "system:nodes" in event["user"].get("groups", ())
+    if is_kubelet_status or event["verb"] in ("get", "list", "deletecollection"):
+        return {key: part for key, part in event.items() if key != "responseObject"} | {"level": "Request"}
+    return event
+
+
+def check_events(events: list[Object], is_eks: bool) -> dict[int | None, str]:
+    """Check a log, and return what the result calls each line that it names."""
+    with tempfile.TemporaryDirectory() as folder, patch.object(explanations, "LISTED", sys.maxsize):
+        path = Path(folder, "audit.log")
+        path.write_text("".join(json.dumps(lower_to_eks(event) if is_eks else event) + "\n" for event in events))
+        details = check_file(str(path), None, Limits()).get_details(CheckDetails)
+    outcomes: dict[int | None, str] = {}
+    for write in details.unexplained_writes or ():
+        if write.status != "missing":
+            outcomes[write.line] = write.status if write.doubt else "violated"
+    for outcome, violations in (("unconfirmed", details.unconfirmed), ("violated", details.violations)):
+        for violation in violations or ():
+            # Rules of the store cite two lines that contradict each other, which the editing itself can cause.
+            if len(violation.evidence) == 1 and outcomes.get(violation.evidence[0].line) != "violated":
+                outcomes[violation.evidence[0].line] = outcome
+    return outcomes
+
+
+def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool) -> None:
+    """Print each mutation that is not flagged, and the totals."""
+    unedited = check_events(events, is_eks)
+    totals: Counter[str] = Counter()
+    for batch in batches:
+        edits = {position: event for mutation in batch for position, event in mutation.edits.items()}
+        outcomes = check_events([edits.get(position, event) for position, event in enumerate(events)], is_eks)
+        for mutation in batch:
+            line = mutation.position + 1
+            outcome = "flagged anyway" if unedited.get(line) in FLAGGED else outcomes.get(line, "unnoticed")
+            totals[outcome] += 1
+            if outcome not in FLAGGED:
+                event = events[mutation.position]
+                print(f"  {outcome}: line {line}: {event['verb']} {event['requestURI']}: {mutation.what}", flush=True)
+    flagged = sum(totals[outcome] for outcome in FLAGGED)
+    print(f"{'EKS' if is_eks else 'complete'}: {flagged} of {totals.total()} flagged; {dict(totals)}", flush=True)
+
+
+def main() -> None:
+    """Measure the same mutations at both policies."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("log", type=Path, nargs="?")
+    parser.add_argument("count", type=int, nargs="?", default=200)
+    parser.add_argument("seed", type=int, nargs="?", default=1)
+    arguments = parser.parse_args()
+    if arguments.log is None:
+        print("skipped: name an audit log with the policy of docs/checking-kubernetes.md and some thirty busy namespaces")
+        return
+    events = [json.loads(line) for line in arguments.log.read_bytes().splitlines()]
+    batches = Mutator(events, arguments.seed).draw_batches(arguments.count)
+    for is_eks in (False, True):
+        measure(events, batches, is_eks)
+
+
+if __name__ == "__main__":
+    main()
