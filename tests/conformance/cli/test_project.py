@@ -77,7 +77,7 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
     assert "  not checked: " in traces
     assert explorations.startswith("HOLDS     explorations  (1 of 1 hold, ")
-    assert explorations.endswith("  hazards reachable: more_pods, two_leaders")
+    assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
     assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")
     assert (done.returncode, total) == (1, "3 parts, 2 hold; --verbose prints each in full")
     assert "HOLDS     good-plain.ndjson" in kubeproof(tmp_path, "verify", "--verbose").stdout
