@@ -257,6 +257,114 @@ class Behaviour(Enum):
         is_in_mix=True,
         gates=("PodTopologyLabelsAdmission",),
     )
+    CONTAINER_RESTART_RULES = Row(
+        Release.V1_35,
+        "A container keeps its `restartPolicy` and `restartPolicyRules`. Otherwise only the `Always` of a sidecar is kept.",
+        "pkg/api/pod/util.go, dropContainerRestartRules",
+        is_in_mix=True,
+        gates=("ContainerRestartRules",),
+    )
+    ENV_FILES = Row(
+        Release.V1_35,
+        "A variable keeps its `fileKeyRef`. Otherwise that is dropped, which leaves an invalid `valueFrom`.",
+        "pkg/api/pod/util.go, dropFileKeyRefInUse",
+        is_in_mix=True,
+        gates=("EnvFiles",),
+    )
+    HOSTNAME_OVERRIDE = Row(
+        Release.V1_35,
+        "A pod keeps its `hostnameOverride`.",
+        "pkg/api/pod/util.go, dropDisabledFields",
+        is_in_mix=True,
+        gates=("HostnameOverride",),
+    )
+    IMAGE_VOLUMES = Row(
+        Release.V1_35,
+        "A pod keeps its `image` volumes and their mounts.",
+        "pkg/api/pod/util.go, dropImageVolumes",
+        is_in_mix=True,
+        gates=("ImageVolume",),
+    )
+    AUTOSCALER_TOLERANCE = Row(
+        Release.V1_35,
+        "An autoscaler keeps the `tolerance` in its `behavior`.",
+        "pkg/registry/autoscaling/horizontalpodautoscaler/strategy.go",
+        is_in_mix=True,
+        gates=("HPAConfigurableTolerance",),
+    )
+    VOLUME_LIMITS_MUTABLE = Row(
+        Release.V1_35,
+        "The `allocatable` of a CSINode may change, and a CSIDriver keeps its `nodeAllocatableUpdatePeriodSeconds`.",
+        "pkg/apis/storage/validation/validation.go, ValidateCSINodeUpdate",
+        is_in_mix=True,
+        gates=("MutableCSINodeAllocatableCount",),
+    )
+    BINDING_CLEARS_NOMINATION = Row(
+        Release.V1_35,
+        "A binding clears the `status.nominatedNodeName` of its pod.",
+        "pkg/registry/core/pod/storage/storage.go",
+        is_in_mix=True,
+        gates=("ClearingNominatedNodeNameAfterBinding",),
+    )
+    RELAXED_SERVICE_NAMES = Row(
+        Release.V1_36,
+        "The name of a Service may start with a digit, also in an Ingress.",
+        "pkg/apis/core/validation/validation.go",
+        is_in_mix=True,
+        gates=("RelaxedServiceNameValidation",),
+    )
+    STRICT_ADDRESSES = Row(
+        Release.V1_36,
+        "Ambiguous addresses are invalid, such as `010.0.0.5`, `::ffff:10.0.0.5` and `192.168.0.5/24`.",
+        "pkg/apis/core/validation/validation.go, IsValidIPForLegacyField",
+        is_in_mix=True,
+        gates=("StrictIPCIDRValidation",),
+    )
+    SUSPENDED_JOBS_MUTABLE = Row(
+        Release.V1_36,
+        "A suspended Job may change its pods' resources and placement. Otherwise only the placement, before its first start.",
+        "pkg/registry/batch/job/strategy.go, validationOptionsForJob",
+        is_in_mix=True,
+        gates=("MutablePodResourcesForSuspendedJobs", "MutableSchedulingDirectivesForSuspendedJobs"),
+    )
+    RESTART_ALL_CONTAINERS = Row(
+        Release.V1_36,
+        "A restart rule may have the action `RestartAllContainers`, and a sidecar may have rules.",
+        "pkg/apis/core/validation/validation.go, validateInitContainerRestartPolicy",
+        is_in_mix=True,
+        gates=("RestartAllContainersOnContainerExits",),
+    )
+    INIT_RESIZE_RESTART_REJECTED = Row(
+        Release.V1_36,
+        "The resize policy `RestartContainer` is invalid in an init container that is no sidecar.",
+        "pkg/apis/core/validation/validation.go, validateInitContainers",
+        is_in_mix=True,
+    )
+    POD_LEVEL_RESIZE = Row(
+        Release.V1_36,
+        "A pod with `spec.resources` may be resized.",
+        "pkg/apis/core/validation/validation.go, ValidatePodResize",
+        is_in_mix=True,
+        gates=("InPlacePodLevelResourcesVerticalScaling",),
+    )
+    MUTATING_POLICIES = Row(
+        Release.V1_36,
+        "MutatingAdmissionPolicies and their bindings can be created.",
+        "pkg/features/kube_features.go",
+        is_in_mix=True,
+        gates=("MutatingAdmissionPolicy",),
+    )
+    TEMPLATE_IMAGE_REFERENCE_REQUIRED = Row(
+        Release.V1_37,
+        "An `image` volume needs a `reference` in a template too, not only in a pod.",
+        "pkg/apis/core/validation/validation.go, validateImageVolumeSource",
+    )
+    AUTOSCALER_MINIMUM_OF_ZERO = Row(
+        Release.V1_37,
+        "`minReplicas: 0` is valid in an autoscaler with an Object or External metric.",
+        "pkg/registry/autoscaling/horizontalpodautoscaler/strategy.go",
+        gates=("HPAScaleToZero",),
+    )
     ROLES_COVER_EVENTS_GROUP = Row(
         Release.V1_35,
         "The roles `view`, `edit` and `system:node` also cover the Events of `events.k8s.io`.",

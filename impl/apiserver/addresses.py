@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 
@@ -17,6 +18,24 @@ def parsed(text: str) -> IPv4Address | IPv6Address | None:
     except ValueError:
         return None
     return None if "%" in text or (isinstance(found, IPv6Address) and found.ipv4_mapped) else found
+
+
+def normalize(text: str) -> str:
+    """Return what an ambiguous address or range means to Kubernetes (ParseIPSloppy). An invalid text is returned as it is.
+
+    >>> [normalize(text) for text in ("010.0.0.5", "::ffff:10.0.0.5", "192.168.0.5/024", "10.0.0.256")]
+    ['10.0.0.5', '10.0.0.5', '192.168.0.0/24', '10.0.0.256']
+    """
+    if not re.fullmatch(r"[0-9a-fA-F:.]+(/[0-9]+)?", text):
+        return text
+    try:
+        network = ip_network(re.sub(r"\b0+(?=\w)", "", text), strict=False)
+    except ValueError:
+        return text
+    first = network.network_address
+    if isinstance(first, IPv6Address) and first.ipv4_mapped:
+        network = ip_network((first.ipv4_mapped, network.prefixlen - 96))
+    return str(network if "/" in text else network.network_address)
 
 
 def family(text: str) -> str:

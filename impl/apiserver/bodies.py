@@ -9,6 +9,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, invalid_value
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.releases.dropping import drop_disabled_fields
 from kubeproof.impl.apiserver.schema import NotDecodable, decode, drop_gated_fields, parse, parse_protobuf, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
@@ -102,7 +103,9 @@ def decoded(value: Any, kind: Kind, context: Context) -> Object:
         value["metadata"].pop("namespace", None)
     kind.strategy.default(value)
     kind.strategy.adapt(value, release)
-    return kind.strategy.stored(value)
+    stored = kind.strategy.stored(value)
+    drop_disabled_fields(stored, kind.resource, release)
+    return stored
 
 
 def validate_fields(problems: Collection[str], context: Context) -> None:

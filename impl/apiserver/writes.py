@@ -11,6 +11,8 @@ from kubeproof.impl.apiserver.custom.conversion import for_store, in_version
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 from kubeproof.impl.apiserver.managed_fields.tracking import keep_times, tracker_of
 from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.releases.kinds import is_served
+from kubeproof.impl.apiserver.releases.validation import validate
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed, Preconditions
 from kubeproof.impl.apiserver.strategy import Object
@@ -22,6 +24,8 @@ MODIFIED = "the object has been modified; please apply your changes to the lates
 
 def create(target: Target, value: Object, admission: Admission, context: Context, *, verb: Verb = "update") -> Operation[Object]:
     """Store a new object."""
+    if not is_served(target.kind, context.settings.release):
+        raise ApiError(404, "NotFound", "the server could not find the requested resource")
     write = Write(target, value, None)
     _warn_of_duplicate_owners(value, context)
     if verb != "apply":
@@ -200,7 +204,7 @@ def require_valid(target: Target, value: Object, old: Object | None, context: Co
     """Raise ApiError with all problems of an object."""
     causes = [
         *metadata.validated(value, old, target.kind.strategy),
-        *target.kind.strategy.validate_with(value, old, target.subresource, context.libraries, context.warnings),
+        *validate(target, value, old, context),
     ]
     if causes:
         raise invalid(target, value, causes)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from ipaddress import ip_address
 
+from kubeproof.impl.apiserver.addresses import normalize
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work
 from kubeproof.impl.client.owners import owner_reference
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, SERVICES, Object
@@ -82,7 +83,7 @@ def _endpoints(subset: Object, family: str) -> list[Object]:
     found = []
     for name, is_ready in (("addresses", True), ("notReadyAddresses", False)):
         for address in subset.get(name) or ():
-            ip = ip_address(address["ip"])
+            ip = ip_address(normalize(address["ip"]))
             if f"IPv{ip.version}" == family:
                 more = {field: address[field] for field in ("nodeName", "hostname", "targetRef") if field in address}
                 found.append({"addresses": [str(ip)], "conditions": {"ready": is_ready}, **more})

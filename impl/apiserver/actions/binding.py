@@ -15,6 +15,7 @@ from kubeproof.impl.apiserver.registry.pod_conditions import set_condition
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import conflict, read
+from kubeproof.impl.release import Behaviour
 
 SCHEDULED = {"type": "PodScheduled", "status": "True"}
 
@@ -38,7 +39,7 @@ def bind(admission: Admission, target: Target, request: Request, context: Contex
         if context.dry_run:
             return 201, CREATED
         try:
-            yield from storage.replace(target.key, _bound(pod, binding, context.now), pod)
+            yield from storage.replace(target.key, _bound(pod, binding, context), pod)
         except (PreconditionFailed, NotFound):
             continue
         return 201, CREATED
@@ -64,14 +65,15 @@ def _require_free(pod: Object, binding: Object, target: Target, bugs: Bugs) -> N
     raise ApiError(409, "Conflict", message, kind="pods/binding", name=name)
 
 
-def _bound(pod: Object, binding: Object, now: str) -> Object:
+def _bound(pod: Object, binding: Object, context: Context) -> Object:
     """The pod on its node, with the labels and annotations of the binding."""
     given, metadata = binding["metadata"], dict(pod["metadata"])
     metadata["annotations"] = (metadata.get("annotations") or {}) | (given.get("annotations") or {})
     metadata["labels"] = (metadata.get("labels") or {}) | (given.get("labels") or {})
     status = pod["status"] | {"conditions": list(pod["status"].get("conditions") or ())}
-    status.pop("nominatedNodeName", None)
-    set_condition(status, SCHEDULED, now)
+    if context.settings.release.has(Behaviour.BINDING_CLEARS_NOMINATION):
+        status.pop("nominatedNodeName", None)
+    set_condition(status, SCHEDULED, context.now)
     kept = {name: each for name, each in metadata.items() if each != {}}
     return pod | {"metadata": kept, "spec": pod["spec"] | {"nodeName": binding["target"]["name"]}, "status": status}
 

@@ -1,0 +1,59 @@
+"""Drops the fields that only later releases store (dropDisabledFields). schema/gated.py drops those that none stores."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.impl.apiserver.releases.fields import CONTAINERS, Match, find_fields, find_pod_fields
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.release import Behaviour, Release
+
+FIELDS = {
+    "csidrivers.storage.k8s.io": (Behaviour.VOLUME_LIMITS_MUTABLE, "spec.nodeAllocatableUpdatePeriodSeconds"),
+    "deployments.apps": (Behaviour.TERMINATING_REPLICAS, "status.terminatingReplicas"),
+    "horizontalpodautoscalers.autoscaling": (Behaviour.AUTOSCALER_TOLERANCE, "spec.behavior.scaleUp|scaleDown.tolerance"),
+    "replicasets.apps": (Behaviour.TERMINATING_REPLICAS, "status.terminatingReplicas"),
+}
+POD_FIELDS = (
+    (Behaviour.CONTAINER_RESTART_RULES, f"{CONTAINERS}.restartPolicy|restartPolicyRules"),
+    (Behaviour.ENV_FILES, f"{CONTAINERS}.env.valueFrom.fileKeyRef"),
+    (Behaviour.HOSTNAME_OVERRIDE, "hostnameOverride"),
+)
+
+
+def drop_disabled_fields(value: Object, resource: str, release: Release) -> list[str]:
+    """Remove them from a decoded object, and return their paths."""
+    dropped = [*_find_disabled(value, resource, release)]
+    for field in dropped:
+        del field.parent[field.name]
+    if not release.has(Behaviour.IMAGE_VOLUMES):
+        dropped += _drop_image_volumes(value, resource)
+    return [field.path for field in dropped]
+
+
+def _find_disabled(value: Object, resource: str, release: Release) -> Iterator[Match]:
+    if resource in FIELDS:
+        behaviour, pattern = FIELDS[resource]
+        if not release.has(behaviour):
+            yield from find_fields(value, pattern)
+    for behaviour, pattern in POD_FIELDS:
+        if not release.has(behaviour):
+            yield from (field for field in find_pod_fields(value, resource, pattern) if not _marks_sidecar(field))
+
+
+def _marks_sidecar(field: Match) -> bool:
+    return ".initContainers[" in field.path and field.value == "Always"
+
+
+def _drop_image_volumes(value: Object, resource: str) -> list[Match]:
+    """Remove the whole volumes, and their mounts."""
+    images = [*find_pod_fields(value, resource, "volumes.image")]
+    if not images:
+        return []
+    names = {image.parent.get("name") for image in images}
+    for pattern in ("volumes", f"{CONTAINERS}.volumeMounts"):
+        for field in find_pod_fields(value, resource, pattern):
+            field.value[:] = [entry for entry in field.value if entry.get("name") not in names]
+            if not field.value:
+                del field.parent[field.name]
+    return images

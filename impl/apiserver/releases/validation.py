@@ -1,0 +1,95 @@
+"""Validates an object as a release does: by the rules of its strategy, without those that the release lacks, and with its own."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.impl.apiserver import checks
+from kubeproof.impl.apiserver.context import Context
+from kubeproof.impl.apiserver.errors import Cause, forbidden_field, required
+from kubeproof.impl.apiserver.names import LABEL, LABEL_1035
+from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.releases.fields import CONTAINERS, Match, find_fields, find_pod_fields
+from kubeproof.impl.apiserver.releases.legacy_addresses import normalize_addresses
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.release import Behaviour, Release
+
+SERVICE_NAMES = {
+    "services": ("metadata.name",),
+    "ingresses.networking.k8s.io": ("spec.defaultBackend.service.name", "spec.rules.http.paths.backend.service.name"),
+}
+
+
+def validate(target: Target, value: Object, old: Object | None, context: Context) -> list[Cause]:
+    """Return the problems of an object, and with an `old` one those of the change."""
+    release = context.settings.release
+    resource = target.kind.resource
+    if not release.has(Behaviour.STRICT_ADDRESSES):
+        value = normalize_addresses(value, resource)
+        old = old and normalize_addresses(old, resource)
+    causes = [*target.kind.strategy.validate_with(value, old, target.subresource, context.libraries, context.warnings)]
+    if causes:
+        tolerated = {field.path for field in _find_tolerated(value, resource, release)}
+        causes = [cause for cause in causes if cause.field not in tolerated]
+    if not target.subresource:
+        # What the stored object already has stays valid, so that a cluster can be upgraded or downgraded.
+        known = [*_check_object(old, resource, release)] if old else []
+        causes += [cause for cause in _check_object(value, resource, release) if cause not in known]
+    if old and not causes:
+        causes += _check_update(target, value, old, release)
+    return causes
+
+
+def _find_tolerated(value: Object, resource: str, release: Release) -> Iterator[Match]:
+    """Yield the fields whose values the mix rejects and the release accepts."""
+    if resource == "horizontalpodautoscalers.autoscaling" and release.has(Behaviour.AUTOSCALER_MINIMUM_OF_ZERO):
+        yield from (field for field in find_fields(value, "spec.minReplicas") if field.value == 0)
+    if not release.has(Behaviour.INIT_RESIZE_RESTART_REJECTED):
+        policies = find_pod_fields(value, resource, "initContainers.resizePolicy.restartPolicy")
+        yield from (field for field in policies if field.value == "RestartContainer")
+
+
+def _check_object(value: Object, resource: str, release: Release) -> Iterator[Cause]:
+    if not release.has(Behaviour.RELAXED_SERVICE_NAMES):
+        yield from _check_service_names(value, resource)
+    if not release.has(Behaviour.RESTART_ALL_CONTAINERS):
+        yield from _check_restart_rules(value, resource)
+    if release.has(Behaviour.TEMPLATE_IMAGE_REFERENCE_REQUIRED) and resource != "pods":
+        for image in find_pod_fields(value, resource, "volumes.image"):
+            if not image.value.get("reference"):
+                yield required(f"{image.path}.reference")
+
+
+def _check_service_names(value: Object, resource: str) -> Iterator[Cause]:
+    for pattern in SERVICE_NAMES.get(resource, ()):
+        for name in find_fields(value, pattern):
+            if not LABEL.problem(name.value):  # The strategy rejects the others.
+                yield from checks.formed(name.path, name.value, LABEL_1035)
+
+
+def _check_restart_rules(value: Object, resource: str) -> Iterator[Cause]:
+    for rules in find_pod_fields(value, resource, "initContainers.restartPolicyRules"):
+        if rules.value and rules.parent.get("restartPolicy") == "Always":
+            yield forbidden_field(rules.path, "restartPolicyRules are not allowed for init containers with restart policy Always")
+    for action in find_pod_fields(value, resource, f"{CONTAINERS}.restartPolicyRules.action"):
+        if action.value == "RestartAllContainers":
+            yield from checks.supports(action.path, action.value, ("Restart",))
+
+
+def _check_update(target: Target, value: Object, old: Object, release: Release) -> Iterator[Cause]:
+    """Yield the problems of an update that the mix accepts."""
+    match target.kind.resource, target.subresource:
+        case "jobs.batch", "" if not release.has(Behaviour.SUSPENDED_JOBS_MUTABLE):
+            if old["status"].get("startTime") or _list_resources(value) != _list_resources(old):
+                yield from checks.immutable("spec.template", value["spec"]["template"], old["spec"]["template"])
+        case "pods", "resize" if not release.has(Behaviour.POD_LEVEL_RESIZE):
+            if any(field.value for field in find_fields(old, "spec.resources.requests|limits")):
+                yield forbidden_field("", "pods with pod-level resources cannot be resized")
+        case "csinodes.storage.k8s.io", "" if not release.has(Behaviour.VOLUME_LIMITS_MUTABLE):
+            before = {driver["name"]: driver for driver in old["spec"]["drivers"]}
+            for driver in value["spec"]["drivers"]:
+                yield from checks.immutable("spec.drivers", driver, before.get(driver["name"], driver))
+
+
+def _list_resources(job: Object) -> list[Object]:
+    return [field.value for field in find_pod_fields(job, "jobs.batch", f"{CONTAINERS}.resources")]
