@@ -31,6 +31,7 @@ metadata: {name: db}
 spec: {selector: {app: db}, ports: [{port: 80}]}
 """
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: a}, status: {allocatable: {cpu: 1, memory: 1Gi, pods: 9}}}"
+AMBIGUOUS = "{ingress: [{from: [{ipBlock: {cidr: 192.168.0.5/24}}]}]}"
 STEPS = "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]\n"
 ROLLOUT = "manifests db.yaml --event rollout --jobs 1 --no-suggestions"
 
@@ -152,3 +153,38 @@ def test_envtest_has_the_version_and_the_gates_of_its_release(run):
     assert subprocess.check_output(["assets/kube-apiserver", "--version"], text=True) == "Kubernetes v1.34.3\n"
     values = [find_supported_values("MaxUnavailableStatefulSet", release) for release in (Release.V1_34, Release.V1_37, MIXED)]
     assert values == [{False}, {True}, {False, True}]
+
+
+@pytest.mark.parametrize(
+    ("version", "kind", "spec", "accepting", "rejecting", "exit_code", "message"),
+    [
+        ("v1", "Service", "{ports: [{port: 80}]}", "--release 1.36", "1.35", 3, "DNS-1035"),
+        ("v1", "Service", "{type: ExternalName, externalName: a}", "", "1.34", 3, "DNS-1035"),
+        ("networking.k8s.io/v1", "NetworkPolicy", AMBIGUOUS, "--release 1.35", "1.36", 3, "ipBlock.cidr"),
+        ("networking.k8s.io/v1", "NetworkPolicy", AMBIGUOUS, "", "1.37", 3, "ipBlock.cidr"),
+        ("admissionregistration.k8s.io/v1", "MutatingAdmissionPolicyBinding", "{policyName: a}", "", "1.35", 3, "1.35 serves"),
+        ("storage.k8s.io/v1", "CSIDriver", "{preventPodSchedulingIfMissing: true}", "--release 1.36", "1.37", 2, "not modelled"),
+    ],
+)
+def test_manifests_hold_only_if_the_release_accepts_them(run, version, kind, spec, accepting, rejecting, exit_code, message):
+    Path("more.yaml").write_text(f"{{apiVersion: {version}, kind: {kind}, metadata: {{name: 1web}}, spec: {spec}}}")
+    command = "manifests db.yaml more.yaml --event install --jobs 1"
+    assert run(f"{command} {accepting}")[0] == 0
+    code, output = run(f"{command} --release {rejecting}")
+    assert code == exit_code
+    assert message in output
+
+
+@pytest.mark.parametrize(("release", "exit_code"), [("1.35", 3), ("1.36", 0)])
+def test_the_release_decides_whether_an_update_is_valid(run, release, exit_code):
+    job = """---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: report}
+spec:
+  suspend: true
+  template: {spec: {restartPolicy: Never, containers: [{name: main, image: report, resources: {requests: {cpu: 10m}}}]}}
+"""
+    Path("old.yaml").write_text(DATABASE + job)
+    Path("new.yaml").write_text(DATABASE + job.replace("10m", "20m"))
+    assert run(f"manifests new.yaml --from old.yaml --event install --jobs 1 --release {release}")[0] == exit_code

@@ -23,22 +23,24 @@ from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.client import requests
+from kubeproof.impl.release import Release
 
 NOW = "2026-01-01T00:00:00Z"
 ALLOCATED = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort")
 """Whether these fields of a Service are valid depends on the address ranges of a cluster, which no manifest tells."""
 
 
-def start_server() -> Alone:
+def start_server(release: Release) -> Alone:
     """Return an in-process API server with a fixed clock."""
-    return Alone(lambda: NOW, Random(0), libraries=LIBRARIES)
+    return Alone(lambda: NOW, Random(0), libraries=LIBRARIES, settings=Settings(release=release))
 
 
-def validate(objects: Iterable[Found]) -> None:
+def validate(objects: Iterable[Found], release: Release) -> None:
     """Raise InvalidInput for the first manifest that the API server rejects. What a cluster has saved is valid."""
-    server = start_server()
+    server = start_server(release)
     # Admission reads LimitRanges, classes and accounts. Pods and claims come after them.
     for found in sorted(objects, key=lambda found: found.kind.name in ("Pod", "PersistentVolumeClaim")):
         if found.is_saved and found.kind.name in ("LimitRange", "PriorityClass", "RuntimeClass"):

@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
+from kubeproof.impl.apiserver.releases.dropping import drop_disabled_fields
 from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, drop_gated_fields, repeated_keys, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.release import MIXED, Behaviour, Release
@@ -69,6 +70,8 @@ class Decoder:
     release: Release = MIXED
     ignored: Counter[str] = field(default_factory=Counter)
     """Custom resources, webhooks and admission policies, by kind."""
+    given: list[tuple[Ref, Manifest]] = field(default_factory=list)
+    """All objects, as they are written."""
     custom: list[tuple[Ref, Manifest]] = field(default_factory=list)
     hooks: list[Manifest] = field(default_factory=list)
     unread: dict[Ref, Manifest] = field(default_factory=dict)
@@ -100,6 +103,7 @@ class Decoder:
 
         decisive = {id(manifest) for kind, manifest in wanted if kind.plural in DECISIVE}
         self.unread |= {refer(other): other for other in manifests if id(other) not in decisive and other.name}
+        self.given += [(refer(manifest), manifest) for manifest in manifests]
         self.custom += [(refer(other), other) for other in custom]
         return [
             self.decode(kind, manifest, namespace or self.choose_namespace(manifest), number)
@@ -149,6 +153,8 @@ class Decoder:
         if kind.name == HORIZONTAL_POD_AUTOSCALER.name:  # Both versions are stored as the later one.
             value = kind.strategy.stored(value)
             kind = HORIZONTAL_POD_AUTOSCALER
+        for path in drop_disabled_fields(value, kind.resource, self.release):
+            self._note_dropped(manifest, path)
         return Found(kind, value | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
 
     def _note_dropped(self, manifest: Manifest, name: str) -> None:

@@ -81,7 +81,7 @@ def take_selected_hooks(decoder: Decoder, objects: Sequence[Found], namespace: s
         if not (is_job and hook and hook.runs):
             continue
         try:
-            job = Decoder(is_strict=False).decode(
+            job = Decoder(is_strict=False, release=decoder.release).decode(
                 BY_RESOURCE["jobs"], manifest, namespace or decoder.choose_namespace(manifest), number
             )
         except InvalidInput:  # It stays among the omitted hooks, which the output names.

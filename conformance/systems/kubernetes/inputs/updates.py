@@ -20,6 +20,7 @@ from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.client import requests
+from kubeproof.impl.release import Release
 
 RECREATED = {
     HOOK: "",
@@ -38,11 +39,11 @@ REPLACEMENTS = {
 """How to change an immutable field of the kinds whose plain deletion would lose pods or data."""
 
 
-def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> None:
+def require_update(deployed: Found, new: Found, classes: Iterable[Found], release: Release) -> None:
     """Raise InvalidInput if the API server rejects the update. Admission reads the `classes` of storage, priority and runtime."""
     if _is_recreated(deployed, new):
         return
-    server = admission.start_server()
+    server = admission.start_server(release)
     for class_ in classes:
         if class_.ref != new.ref:
             admission.store(server, _allow_expansion(class_) if class_.origin is None else class_)

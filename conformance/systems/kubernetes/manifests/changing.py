@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Missing
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.impl.release import Release
 
 NOT_PRUNED = {
     HOOK: "",
@@ -90,7 +91,7 @@ def is_pruned(deployed: Found) -> bool:
     return not (deployed.is_saved or deployed.kind.name == "Node" or has_annotation(deployed.value, NOT_PRUNED))
 
 
-def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], limits: Limits) -> None:
+def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], limits: Limits, release: Release) -> None:
     """Raise InvalidInput for the first update that the API server rejects. Raises LimitReached."""
     classes = {found.ref: found for found in (*assumed, *old.objects, *new.objects) if found.kind.name in CLASSES}
     changed = [ref for ref, manifest in new.unread.items() if ref in old.unread and old.unread[ref].value != manifest.value]
@@ -101,7 +102,7 @@ def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], 
             continue
         if after.kind.name != "HorizontalPodAutoscaler":  # It has no immutable field, and may be written in another version.
             limits.check()
-            require_update(before, after, classes.values())
+            require_update(before, after, classes.values(), release)
 
 
 def derive_change(old: AppVersion, new: AppVersion) -> Change:

@@ -41,6 +41,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.changing import (
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, explain, find_unaccepted
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
+from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -153,9 +154,14 @@ def read_inputs(
     added = environment.assume_missing([*old, *new])
     shared = [found for found, _ in added]
     versions = AppVersion(old, old_decoder.unread), AppVersion(new, decoder.unread)
-    admission.validate([*shared, *old])
-    require_updates(*versions, shared, limits)
-    admission.validate([*shared, *kept, *new])
+    admission.validate([*shared, *old], release)
+    require_updates(*versions, shared, limits, release)
+    admission.validate([*shared, *kept, *new], release)
+    left_out = [*expansion.left_out]
+    if release is not MIXED:
+        validate_unread(decoder, limits)
+        left_out += find_unmodelled(decoder)
+        left_out += find_unmodelled(old_decoder)
     limits.check()
     change = derive_change(*versions) if deployed else Change()
     if deployed:
@@ -175,12 +181,12 @@ def read_inputs(
         tuple(admission.strip_addresses(found.value) for found in (*shared, *old)) if deployed else None,
         {found.ref: found.origin for found in (*old, *new) if found.origin},
         (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new]), *_note_empty_selectors(objects)),
-        (*_list_omitted(decoder), *map(describe, expansion.left_out)),
+        (*_list_omitted(decoder), *map(describe, left_out)),
         (*accepted, *[acceptance for found in objects for acceptance in parse_annotated(found)]),
         change=change,
         former_change=derive_change(versions[0], versions[0]),
         stand_ins=tuple(expansion.stand_ins),
-        left_out=tuple(expansion.left_out),
+        left_out=tuple(left_out),
         notes=tuple(note_server_side_apply(*versions)),
     )
 

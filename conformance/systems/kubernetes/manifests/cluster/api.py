@@ -69,6 +69,7 @@ class Api:
     def __init__(self, objects: Sequence[Json], limits: Limits | None = None, release: Release = MIXED) -> None:
         self._limits = limits or Limits()
         self._requests = 0
+        self.release = release
         self._server = Alone(lambda: LONG_AGO, Random(0), libraries=LIBRARIES, settings=Settings(release=release))
         self._prepared: set[tuple[str, str]] = set()
         self._admitted: dict[str, Json | str] = {}
@@ -166,9 +167,11 @@ class Api:
             self.handle(create(SERVICE_ACCOUNTS.path(namespace), {"metadata": {"name": account}}))
 
 
-def try_eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[str, tuple[BudgetStatus, ...]]:
+def try_eviction(
+    pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]], release: Release
+) -> tuple[str, tuple[BudgetStatus, ...]]:
     """Return why the eviction of a pod is rejected, or "", and the statuses of its budgets afterwards."""
-    api = Api(())
+    api = Api((), release=release)
     namespace = pod["metadata"]["namespace"]
     paths = [POD_DISRUPTION_BUDGETS.path(*key_of(budget)) for budget, _ in budgets]
     # An eviction reads only labels and status. A server of its own has no admission that could reject the stand-in.

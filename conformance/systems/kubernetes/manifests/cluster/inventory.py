@@ -68,7 +68,7 @@ class Inventory:
         }
         """The selectors that budgets have lost by the change."""
         registered = [value for value in self.objects if make_ref(value) not in removed or value["kind"] not in WEBHOOKS]
-        self.webhooks = Webhooks(registered, limits)
+        self.webhooks = Webhooks(registered, limits, problem.release)
         self.storage = Storage(self.api, self.objects, self.workloads)
 
     def list_kind(self, kind: str) -> list[Json]:

@@ -24,6 +24,7 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.webhook_calls import Webhooks as Calls
 from kubeproof.impl.client.requests import PODS, create, delete_by_name, merge
 from kubeproof.impl.client.view import key_of
+from kubeproof.impl.release import Release
 
 UNKNOWABLE = re.compile(r"\bauthorizer\b|\bdryRun\b")
 """A match condition with one of these words cannot be evaluated here, and is taken as true."""
@@ -68,7 +69,8 @@ class Webhook(NamedTuple):
 class Webhooks:
     """The webhooks of an input that fail closed."""
 
-    def __init__(self, objects: Sequence[Json], limits: Limits | None = None) -> None:
+    def __init__(self, objects: Sequence[Json], limits: Limits | None, release: Release) -> None:
+        self._release = release
         self._objects = objects
         self._limits = limits
         self.definitions: dict[Webhook, Json] = {}
@@ -109,7 +111,7 @@ class Webhooks:
 
     @cached_property
     def _api(self) -> Api:
-        return Api([value for value in self._objects if value["kind"] != "ResourceQuota"], self._limits)
+        return Api([value for value in self._objects if value["kind"] != "ResourceQuota"], self._limits, self._release)
 
     def _build_configuration(self, webhook: Webhook) -> Json:
         definition = self.definitions[webhook]

@@ -92,6 +92,6 @@ class Budgets:
         if not numbers:
             return "", statuses
         own = [(self._budgets[number], statuses[number]) for number in numbers]
-        rejection, after = try_eviction(self._templates.object(pod, "n", 0), own)
+        rejection, after = try_eviction(self._templates.object(pod, "n", 0), own, self._api.release)
         changed = dict(zip(numbers, after, strict=True))
         return rejection, tuple([changed.get(number, status) for number, status in enumerate(statuses)])
