@@ -63,12 +63,14 @@ def _convert_change(place: int, write: Write) -> Iterator[Call]:
     if strategy := STRATEGIES.get((value["apiVersion"], value["kind"])):
         value = strategy.served(value)
     method = "POST" if write.creates else "PUT"
+    body = None
     if write.new is None:
         method = "DELETE"
-        value = {"metadata": {"resourceVersion": str(write.revision)}}
+        body = {"gracePeriodSeconds": 0}
+        value = value | {"metadata": {"uid": value["metadata"]["uid"], "resourceVersion": str(write.revision)}}
     elif is_final(value):
         return  # The same request goes on to remove the object.
-    yield Call(place, "", method, _find_resource(write), key_of(write.value), "", None, 200, _strip(value), write.time, 0)
+    yield Call(place, "", method, _find_resource(write), key_of(write.value), "", body, 200, _strip(value), write.time, 0)
 
 
 def _find_resource(write: Write) -> Resource:

@@ -233,7 +233,8 @@ def _shows_unlogged_write(old: Object, call: Call) -> bool:
     new = call.response or {}
     if old["metadata"].get("uid") != new["metadata"].get("uid"):
         return True
-    if call.resource != PODS:
+    # In a journal, an update without a body stands for any request.
+    if call.resource != PODS or (call.method == "PUT" and call.body is None):
         return False
     if old["spec"].get("nodeName") != new["spec"].get("nodeName"):
         return True

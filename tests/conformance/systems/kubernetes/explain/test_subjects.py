@@ -7,7 +7,9 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Status
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.cloud import Cloud, cloud_controllers
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers import Options, all_controllers
@@ -72,6 +74,13 @@ def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
         body.setdefault("status" if call.subresource == "status" else "spec", {})["planted"] = 1
         changed = [replace(call, body=body) if other is call else other for other in calls]
         assert call.place in [finding.place for finding in explain(controller, changed).findings], call.path
+
+
+def test_a_journal_lacks_nothing():
+    store = Store(record_script("preemption"), COMPLETE)
+    versions = [version for key in store.list_keys(PODS) for version in store.list_versions(PODS, key)]
+    assert any(version.value is None for version in versions)
+    assert {version.lack for version in versions} == {""}
 
 
 @pytest.mark.slow
