@@ -57,6 +57,13 @@ def _add_command(name: str, example: str) -> None:
     @click.argument("plans", nargs=-1, metavar="[PLAN]... [-- COMMAND...]")
     @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
     @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
+    @click.option(
+        "--custom-controller",
+        "custom",
+        multiple=True,
+        metavar="NAME",
+        help="This controller or kube-scheduler differs from the reference on purpose. Repeatable.",
+    )
     @click.option("--no-flags", is_flag=True, help="Add no flags to COMMAND. It finds the cluster by $KUBECONFIG.")
     @add_campaign_options
     def check(
@@ -64,6 +71,7 @@ def _add_command(name: str, example: str) -> None:
         command: tuple[str, ...],
         is_listing: bool,
         forbids: tuple[str, ...],
+        custom: tuple[str, ...],
         no_flags: bool,
         options: Options,
         report: Report,
@@ -71,12 +79,18 @@ def _add_command(name: str, example: str) -> None:
         from kubeproof.conformance.conform.campaign import ComponentUnderTest
         from kubeproof.conformance.conform.components import COMPONENTS
         from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
+        from kubeproof.conformance.run.names import require_known
+        from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
+        from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 
         component = COMPONENTS[name]
         if is_listing:
             _list_plans(component)
             return 0
-        subject = ComponentUnderTest(component, (*component.require_command(command),), no_flags, frozenset(forbids))
+        require_known("--custom-controller", custom, {ALL, *(subject.name for subject in SUBJECTS)})
+        subject = ComponentUnderTest(
+            component, (*component.require_command(command),), no_flags, frozenset(forbids), frozenset(custom)
+        )
         plans = plans or (*component.find_plans(),)
         if forbids:
             require_hazards(forbids, plans, component)

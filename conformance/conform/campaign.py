@@ -33,6 +33,8 @@ class ComponentUnderTest(NamedTuple):
     command: tuple[str, ...]
     has_own_flags: bool = False
     forbidden: frozenset[str] = frozenset()
+    custom: frozenset[str] = frozenset()
+    """The controllers whose writes are not compared with the reference."""
 
 
 class ComponentCampaign(Campaign):
@@ -49,6 +51,7 @@ class ComponentCampaign(Campaign):
         self.comparisons: dict[Case, Comparison] = {}
         self.timer_s = get_batching_s(plan.replaces)
         tester = ComponentTester(_make_operator(plan, subject), plan.invariants, plan.accepted, has_pairs=options.has_pairs)
+        tester.custom = subject.custom
         super().__init__(plan, tester, options, limits)
 
     def build_replay_command(self, case: Case, *forbidden: str) -> list[str]:
@@ -58,6 +61,8 @@ class ComponentCampaign(Campaign):
         words = ["kubeproof", "conform", subject.component.name, plan, "--replay", str(case)]
         for hazard in sorted(subject.forbidden.union(forbidden)):
             words += ["--forbid", hazard]
+        for controller in sorted(subject.custom):
+            words += ["--custom-controller", controller]
         if self.options.patience_s != PATIENCE_S:
             words += ["--patience", f"{self.options.patience_s:g}"]
         if self.options.release:
@@ -101,7 +106,8 @@ class ComponentCampaign(Campaign):
         return False
 
     def _make_resume_key(self) -> object:
-        return super()._make_resume_key(), sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
+        hazards = sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
+        return super()._make_resume_key(), hazards, *sorted(self.subject.custom)
 
 
 def read_known_hazards(plan: Plan) -> dict[str, Hazard]:

@@ -35,3 +35,9 @@ def choose_release(selected: Release, version: str | None) -> Release:
     if selected is not MIXED or not found:
         return selected
     return min(SUPPORTED, key=lambda release: abs(int(release.partition(".")[2]) - int(found[1])))
+
+
+def is_modelled(release: Release, version: str | None, command: Sequence[str]) -> bool:
+    """Whether a component has logged the version of a release, and its command leaves the features of that as they are."""
+    flags = {word.partition("=")[0].replace("_", "-") for word in command}
+    return (version or "").startswith(f"v{release}.") and flags.isdisjoint(("--config", "--emulated-version", "--feature-gates"))

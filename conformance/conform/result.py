@@ -15,7 +15,6 @@ from dataclasses import replace
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, read_known_hazards
 from kubeproof.conformance.conform.components import Component, find_version
-from kubeproof.conformance.conform.differences import STATUS_PREFIX
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.operators.harness.faults import describe
@@ -118,18 +117,18 @@ def _get_hazards(entry: Entry) -> list[str]:
 
 
 def _list_differences(campaign: ComponentCampaign) -> list[ReferenceDifference]:
-    """Return each difference from the reference with its tests: first those that change a verdict, last those of a status."""
+    """Return each difference from the reference with its tests: first those that change a verdict."""
     tests: dict[str, list[str]] = {}
     decisive: set[str] = set()
     for case in campaign.ledger.entries:
         if comparison := campaign.comparisons.get(case):
             for text in comparison.differences:
                 tests.setdefault(text, []).append(str(case))
-            if not comparison.agrees:
+            if comparison.agrees is False:
                 decisive.add(comparison.differences[0])
     return [
         ReferenceDifference(f"{text} ({format_count(len(tests[text]), 'test')}, such as `{tests[text][0]}`)", tests[text])
-        for text in sorted(tests, key=lambda text: (text not in decisive, text.startswith(STATUS_PREFIX)))
+        for text in sorted(tests, key=lambda text: text not in decisive)
     ]
 
 
@@ -145,7 +144,8 @@ def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:
             row.hazards += 1
         else:
             row.hold += 1
-        if comparison := campaign.comparisons.get(entry.case):
+        comparison = campaign.comparisons.get(entry.case)
+        if comparison and comparison.agrees is not None:
             row.compared += 1
             if comparison.agrees:
                 row.agree += 1

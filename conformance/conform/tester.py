@@ -2,7 +2,7 @@
 
 Each run is checked against the plan's invariants, the rules of Kubernetes and the formal specifications (specifications/).
 Unlike for an operator, the final state need not equal that of a fault-free run, since several outcomes can be correct. The
-comparison says whether both runs have the same verdict, and how their writes differ (differences.py).
+comparison says whether both runs have the same verdict, and which writes the reference cannot explain (explanations.py).
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 from heapq import merge
 
 from kubeproof.conformance.conform.components import find_version
-from kubeproof.conformance.conform.differences import list_write_differences
-from kubeproof.conformance.conform.reference import choose_release, make_reference_command
+from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
+from kubeproof.conformance.conform.reference import choose_release, is_modelled, make_reference_command
 from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
@@ -28,6 +28,7 @@ from kubeproof.conformance.operators.oracles import (
 from kubeproof.conformance.operators.tester import Comparison, InvariantMonitor, Outcome, Task, Tester
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.release import Release
 
 STEPS_ACCEPTED = "steps_accepted"
 PROPERTIES = (properties.NO_EXIT, properties.CONVERGES, STEPS_ACCEPTED)
@@ -37,12 +38,20 @@ PROPERTIES = (properties.NO_EXIT, properties.CONVERGES, STEPS_ACCEPTED)
 class ComponentTester(Tester):
     """Runs the tasks of a controller manager or scheduler."""
 
+    custom: frozenset[str] = frozenset()
+    """The controllers whose writes may differ from those of the reference."""
+
     def __call__(self, task: Task) -> Outcome:
         outcome = self._run(self.operator.command, task)
-        record = outcome.record
+        version = find_version(outcome.record)
+        release = choose_release(self.operator.release, version)
+        is_known = is_modelled(release, version, self.operator.command)
+        record, differences = explain_record(outcome.record, release, self.custom, is_modelled=is_known)
+        outcome = outcome._replace(record=record._replace(journal=()))
         if task.last is not None or list_triggered_faults(record) != task.test.faults or is_starved(record):
             return outcome
-        return outcome._replace(followers=self._find_followers(record), comparison=self._compare(task, outcome))
+        comparison = self._compare(task, outcome, release, differences)
+        return outcome._replace(followers=self._find_followers(record), comparison=comparison)
 
     def _run(self, command: tuple[str, ...], task: Task) -> Outcome:
         harness = self._get_harness()
@@ -58,18 +67,17 @@ class ComponentTester(Tester):
         )
         return Outcome(record, monitor.broken)
 
-    def _compare(self, task: Task, real: Outcome) -> Comparison | None:
-        """Run the test on the reference. Returns None if that has no write at which the fault happens."""
-        release = choose_release(self.operator.release, find_version(real.record))
+    def _compare(self, task: Task, real: Outcome, release: Release, differences: Sequence[str]) -> Comparison:
+        """Run the test on the reference. There is no verdict to compare if that has no write at which the fault happens."""
         command = make_reference_command(self.operator.replaces, real.record.stale_lists, self.operator.command, release)
         twin = self._run(command, task._replace(test=task.test._replace(startup=frozenset())))
         if list_triggered_faults(twin.record) != task.test.faults:
-            return None
+            return Comparison(None, differences)
         violated = {finding.property for finding in list_findings(real.record, real.broken)}
         twin_violated = {finding.property for finding in list_findings(twin.record, twin.broken)}
-        found = [f"only the component violates {name}" for name in sorted(violated - twin_violated)]
+        found = [f"only the component violates {name}" for name in sorted(violated - twin_violated - {EXPLAINED})]
         found += [f"only the reference violates {name}" for name in sorted(twin_violated - violated)]
-        found += list_write_differences(real.record, twin.record, self._get_harness().objects)
+        found += differences
         return Comparison(bool(violated) == bool(twin_violated), found)
 
 

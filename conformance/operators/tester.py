@@ -53,7 +53,8 @@ class Task(NamedTuple):
 class Comparison(NamedTuple):
     """The result of the same test on the reference implementation: whether its verdict agrees, and what differs."""
 
-    agrees: bool
+    agrees: bool | None
+    """It is None if the fault cannot happen on the reference."""
     differences: Sequence[str]
 
 

@@ -41,7 +41,7 @@ from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.conformance.systems.kubernetes.objects.fields import has
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
+from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write, identify_actor
 from kubeproof.impl import store
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
@@ -141,6 +141,11 @@ class Cluster:
         """The revision of the store after each write."""
         is_setup = snapshot.content is None
         self.replacement = Replacement(operator._replace(replaces=()) if is_setup else operator)
+        self.journal: list[Write | Served] = []
+        """If a component is replaced, its write requests and all changes, from the creations of the setup on."""
+        if self.replacement.names:
+            creations = sorted(snapshot.creations, key=lambda write: write.revision)
+            self.journal += [write for write in creations if not is_lock(write)]
         if is_setup and operator.replaces:
             self.now = self.wall.read() - SETUP_AGE_S
         else:
@@ -318,6 +323,8 @@ class Cluster:
         # An operator is an actor of its own, whichever user agent it sends.
         actor = origin.controller or identify_actor(origin.actor)
         self.rules.check_write(change._replace(actor=actor, request=origin.request), self.now)
+        if self.replacement.names and not is_lock(change):
+            self.journal.append(change._replace(time=self.wall.read()))
         table = self.locks if is_lock(change) else self.objects
         old = table.pop(key, None)
         if change.new:

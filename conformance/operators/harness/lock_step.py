@@ -285,8 +285,10 @@ class LockStep:
             await self._inject(replica, call, index)
             if call.response.done():
                 return
+        journaled = len(self._cluster.journal)
         outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
         outcome.result = response = await self.await_response(outcome.result)
+        self._service.add_to_journal(replica, call, response, journaled)
         self.silence.note_request(request.method, request.path, response.code)
         if replica.held:
             self.staleness += _weigh_stale_request(outcome)

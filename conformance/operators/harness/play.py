@@ -77,6 +77,7 @@ class Execution:
         self._loop = loop
         self._steps = site.operator.steps
         self._cluster = cluster
+        self._started_at = cluster.wall.read()
         self._test = test
         self._judge = judge
         self._log = Log(cluster, judge, site.operator.title)
@@ -149,6 +150,8 @@ class Execution:
             rests=tuple(self._log.rests),
             requests=tuple(self._requests.recorded),
             steps_without_effect=tuple(self._without_effect),
+            started_at=self._started_at,
+            journal=self._cluster.journal,
         )
 
     # ---- steps
@@ -381,7 +384,9 @@ class Execution:
                 self._outage_until = (self._cluster.wall.read() // 60 + 1) * 60 + SCHEDULE_S
         elif error := ERRORS.get(kind):
             # The response comes before the event: a client that has the event first would not need to guess.
-            call.respond(Response(error.code, error.status()))
+            failure = Response(error.code, error.status())
+            call.respond(failure)
+            self._service.correct_journal(call, failure)
             self._lock_step.silence.note_injected_error()
             await self._lock_step.wait_for_idleness()
             if kind == "lose-response":

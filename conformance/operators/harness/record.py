@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, Protocol
 
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
+from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.strategy import Object
 
 OPERATOR = "operator"
@@ -167,6 +168,10 @@ class Record(NamedTuple):
     """The leader's requests, without polls."""
     steps_without_effect: tuple[int, ...] = ()
     """The steps that the API server has accepted without a change."""
+    started_at: float = 0.0
+    """The time before the first process was started, in seconds since 1970."""
+    journal: Sequence[Write | Served] = ()
+    """If the command replaces a component, all that is needed to explain its writes by the reference."""
 
 
 class OnlineChecker(Protocol):

@@ -28,7 +28,7 @@ from kubeproof.conformance.operators.harness.server import (
     only_updates_times,
 )
 from kubeproof.conformance.serve.manifests import message_of
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
+from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write, identify_actor
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event, Watch
@@ -81,6 +81,22 @@ class Service:
             origin = origin._replace(controller=self._name_controller(call))
         outcome.number, outcome.result = self._cluster.start_request(self._rewrite_request(replica, call), origin)
         return outcome
+
+    def add_to_journal(self, replica: Replica, call: Call, response: Response, since: int) -> None:
+        """Record a write request of a replaced component. The journal had the length `since` when it started."""
+        cluster = self._cluster
+        request = call.request
+        if cluster.replacement.names and call.resource and request.method != "GET" and "dryRun" not in request.query:
+            sender = self._name_controller(call)
+            changes = len(cluster.journal) - since
+            served = Served(sender, str(replica.number), request, response, cluster.wall.read(), changes, cluster.step)
+            cluster.journal.append(served)
+
+    def correct_journal(self, call: Call, response: Response) -> None:
+        """Record that a fault has replaced the response to the request that was just served."""
+        journal = self._cluster.journal
+        if journal and isinstance(last := journal[-1], Served) and last.request is call.request:
+            journal[-1] = last._replace(response=response)
 
     def respond(self, replica: Replica, call: Call, number: int, response: Response) -> None:
         """Send a response to a replica."""

@@ -70,6 +70,14 @@ class UncountedPods(Release):
                 container.pop("allocatedResources", None)
 
 
+class ResetVictim(Release):
+    """A victim of preemption gets the phase of its preemptor (kubernetes#126644)."""
+
+    def rewrite_request(self, method, body):
+        if method == "PATCH" and "PreemptionByScheduler" in json.dumps(body):
+            body["status"]["phase"] = "Pending"
+
+
 BUGS = {bug.__name__: bug() for bug in (Release, *Release.__subclasses__())}
 
 

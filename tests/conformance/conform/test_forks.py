@@ -26,6 +26,7 @@ BUGS = {
     "LostFinalizer": (LATE_DELETION, {"finalizer_is_kept", "foreign_finalizers_stay"}),
     "ExceededSurge": (ROLLOUT, {"sizes_stay_within_surge", "surge_is_kept", "surge"}),
     "IgnoredBudget": (("scheduler", "preemption", "no fault"), {"protected_pod_is_kept"}),
+    "ResetVictim": (("scheduler", "preemption", "no fault"), {"writes_are_explained"}),
     "UncountedPods": (("scheduler", "binding", "no fault"), {"node_is_not_overcommitted", "capacity_is_kept"}),
 }
 

@@ -1,19 +1,18 @@
-"""The reference under the faults of the harness, and the comparison of its writes with those of another component."""
+"""The reference under the faults of the harness, and the explanation of the writes in a test."""
 
 import json
 
 import pytest
 
-from kubeproof.conformance.conform.differences import list_write_differences
-from kubeproof.conformance.conform.reference import choose_release, make_reference_command
+from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
+from kubeproof.conformance.conform.reference import choose_release, is_modelled, make_reference_command
 from kubeproof.conformance.operators.harness.inputs import Fault, Point
 from kubeproof.conformance.operators.harness.replacement import read_options
 from kubeproof.conformance.operators.harness.server import Server
-from kubeproof.conformance.systems.kubernetes.objects.fields import node_of
 from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.release import SUPPORTED, Release
-from tests.conformance.conform.reference_runs import patch, pod, run, workload
+from tests.conformance.conform.reference_runs import patch, run, workload
 from tests.internal_errors import PLANTED
 
 SCALING = json.dumps(
@@ -24,7 +23,6 @@ SCALING = json.dumps(
         "steps": [patch("ReplicaSet", "web", replicas=2)],
     }
 )
-BINDING = json.dumps({"replaces": ["kube-scheduler"], "nodes": 2, "steps": [{"create": pod("a", 3)}, {"create": pod("b", 3)}]})
 CREATION = Point(1, "create", "pods", "default/web-*", 1)
 
 
@@ -84,45 +82,52 @@ def test_the_reference_gets_the_timers_of_the_real_node_controller():
     assert (options.node_monitor_grace_period, options.node_monitor_period, options.node_eviction_rate) == (3, 0.5, 10)
 
 
-def test_names_uids_and_restarts_are_no_difference():
-    setup, record, _ = run(SCALING)
-    _, other, _ = run(SCALING, Fault("kill-before", 1, CREATION), seed=1)
-    assert list_write_differences(record, other, setup) == []
+def explain(record, custom=(), *, is_modelled=True):
+    return explain_record(record, Release.MIXED, custom, is_modelled=is_modelled)
 
 
-def test_a_surplus_pod_is_a_difference_of_acts():
-    setup, record, _ = run(SCALING)
-    _, paused, _ = run(SCALING, Fault("pause", 1, CREATION))
-    assert list_write_differences(paused, record, setup) == [
-        "the component creates pod web-* more often than the reference",
-        "only the component deletes pod web-*",
+def plant_another_image(record):
+    journal = [
+        entry._replace(request=entry.request._replace(body=entry.request.body.replace(b"app:1", b"app:0")))
+        for entry in record.journal
     ]
+    return record._replace(journal=journal)
 
 
-def test_a_wrong_status_is_a_difference_of_its_own():
-    setup, record, _ = run(SCALING)
-    last = next(write for write in reversed(record.writes) if write.replica)
-    wrong = last._replace(old=last.new, new=last.new | {"status": last.new["status"] | {"readyReplicas": 5}})
-    assert list_write_differences(record._replace(writes=(*record.writes, wrong)), record, setup) == [
-        "status: ReplicaSet web ends with another readyReplicas than in the reference"
-    ]
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["kill-before", "kill-after", "reject", "lose-response", "lag", "pause"])
+def test_the_writes_of_the_reference_are_explained_under_each_fault(kind):
+    record, differences = explain(run(SCALING, Fault(kind, 1, CREATION))[1])
+    assert differences == []
+    assert EXPLAINED in record.checked_rules
 
 
-def test_the_ties_of_a_scheduler_are_no_difference():
-    setup, record, _ = run(BINDING)
-    other_node = {"node-1": "node-2", "node-2": "node-1"}
-    bindings = [write for write in record.writes if write.replica]
-    assert sorted(node_of(write.new) for write in bindings) == [*other_node]
-    swapped = [
-        write._replace(new=write.new | {"spec": write.new["spec"] | {"nodeName": other_node[node_of(write.new)]}})
-        for write in bindings
-    ]
-    assert list_write_differences(record._replace(writes=tuple(swapped)), record, setup) == []
-    first, second = (record._replace(writes=(write,)) for write in bindings)
-    assert list_write_differences(first, second, setup) == []
-    assert list_write_differences(first, record, setup) == [
-        "the component binds a pod with priority 0 less often than the reference"
-    ]
+def test_a_wrong_write_is_a_violation_with_its_field():
+    _, record, _ = run(SCALING)
+    assert explain(record)[1] == []
+    wrong, [difference] = explain(plant_another_image(record))
+    assert 'spec.containers[0].image "app:0", where the reference has "app:1"' in difference
+    assert wrong.violated_rules[EXPLAINED][:2] == (1, difference)
+
+
+def test_a_difference_of_an_unknown_release_only_keeps_the_property_from_holding():
+    record, [difference] = explain(plant_another_image(run(SCALING)[1]), is_modelled=False)
+    assert not record.violated_rules
+    assert record.unchecked_rules[EXPLAINED].startswith(difference)
+
+
+def test_a_custom_controller_is_not_compared():
+    record, differences = explain(plant_another_image(run(SCALING)[1]), ["replicaset-controller"])
+    assert differences == []
+    assert EXPLAINED not in record.checked_rules
+
+
+@pytest.mark.parametrize(
+    ("version", "flags", "expected"),
+    [("v1.34.3", ["--v=2"], True), ("v1.29.4", [], False), (None, [], False), ("v1.34.3", ["--feature_gates=A=true"], False)],
+)
+def test_only_a_known_release_with_its_default_features_is_modelled(version, flags, expected):
+    assert is_modelled(Release.V1_34, version, ["fork", *flags]) is expected
 
 
 @pytest.mark.parametrize(

@@ -96,6 +96,8 @@ class Served(NamedTuple):
     response: Response
     time: float
     changes: int
+    step: int = 0
+    """The step of the test's plan."""
 
 
 def identify_actor(user_agent: str, user: str = "") -> str:

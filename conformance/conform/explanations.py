@@ -1,0 +1,76 @@
+"""Has the reference explain each write of a real component in one test, for `kubeproof conform`.
+
+The engine is that of `kubeproof check` (kubernetes/explain/). Each write that it does not explain is listed as a difference. It
+also violates `writes_are_explained` if it is proven wrong in a test without faults. Under a fault it only keeps that property
+from holding, since the reference does not model each way in which a client recovers.
+
+A cache may be as old as the test, so that no verdict depends on the speed of the machine. The rules check that caches advance,
+and that no write is left out.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Sequence
+
+from kubeproof.conformance.operators.harness.record import Record, RuleViolation
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
+from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
+from kubeproof.conformance.systems.kubernetes.explain.wording import describe_finding
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.writes import Served
+from kubeproof.impl.release import Release
+
+EXPLAINED = "writes_are_explained"
+
+
+def explain_record(record: Record, release: Release, custom: Collection[str], *, is_modelled: bool) -> tuple[Record, list[str]]:
+    """Return the record with a verdict on its writes, and a sentence for each difference.
+
+    A component `is_modelled` if it is of that release, and has its default features.
+    """
+    calls = list_calls(record.journal, release)
+    own = [call for call in calls if call.sender]
+    if not own:
+        return record, []
+    lag_s = own[-1].ended - record.started_at + Settings().lag_s
+    account = explain_writes(calls, Settings(lag_s, lag_s, is_complete=True, custom=custom))
+    findings = [finding for finding in account.findings if finding.status is not Status.MISSING]
+    if not is_modelled:
+        findings = [*map(_allow_for_features, findings)]
+    sentences = [_mask_names(describe_finding(finding), calls) for finding in findings]
+    proven = [finding for finding in findings if not finding.doubt and not record.test.faults]
+    if proven:
+        served = record.journal[proven[0].place]
+        assert isinstance(served, Served)
+        violation = RuleViolation(served.step, describe_finding(proven[0]))
+        record = record._replace(violated_rules={**record.violated_rules, EXPLAINED: violation})
+    elif findings:
+        reason = f"{sentences[0]} ({findings[0].doubt or 'a fault was injected'})"
+        record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: reason})
+    if any(status is not Status.EXEMPT for _, status in account.counts):
+        record = record._replace(checked_rules=record.checked_rules | {EXPLAINED})
+    return record, [*dict.fromkeys(sentences)]
+
+
+def _allow_for_features(finding: Finding) -> Finding:
+    """Other releases and gates add, omit and reorder writes and fields. None lets the same patch give a field another value."""
+    contradictions = tuple(
+        difference
+        for difference in finding.differences
+        if matters(difference) and None not in (difference.logged, difference.reference)
+    )
+    if contradictions and finding.request.startswith("PATCH") and finding.request == finding.reference:
+        return finding._replace(differences=contradictions)
+    return finding._replace(doubt=finding.doubt or "the reference does not model this release or configuration")
+
+
+def _mask_names(sentence: str, calls: Sequence[Call]) -> str:
+    """Mask generated names and the minutes in those of CronJobs' Jobs, so that other tests have the same sentence."""
+    for call in calls:
+        if call.method == "POST" and (prefix := at(call.response, "metadata", "generateName")):
+            sentence = sentence.replace(call.key.name, f"{prefix}*")
+    return re.sub(r"-\d{8}\b", "-*", sentence)
