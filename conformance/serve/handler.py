@@ -90,6 +90,7 @@ class Handler:
         self._waiting: dict[int, asyncio.Task[Response]] = {}
         """The requests and watches that wait for webhooks."""
         self._numbers = count()
+        self.first_crash: Exception | None = None
         self._failure: InvalidInput | None = None
         self._has_failed = asyncio.Event()
 
@@ -180,6 +181,7 @@ class Handler:
     def handle_crash(self, where: str, error: Exception) -> None:
         """Report an exception in the reference's API server or in a component. The cluster keeps serving."""
         note_error(where, error)
+        self.first_crash = self.first_crash or error
 
     def _advance(self, operation: Operation[Response], results: Sequence[Result] | None, name: str) -> Response | Calls:
         """Run an operation until it is finished or calls webhooks, and save what it has changed."""

@@ -116,6 +116,8 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         application = Application(handler, token, PodStreams(options.stand_in, alone.handle) if options.stand_in else None)
         files = TlsFiles(*write_certificate(identity, folder))
         serve_https(application, [listener], files, lambda: ready(url, kubeconfig), run_background, until)
+        if handler.first_crash:
+            raise handler.first_crash  # Otherwise tests would pass on a cluster in which a controller did not work.
 
 
 def _save_nothing() -> None:

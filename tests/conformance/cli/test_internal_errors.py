@@ -9,12 +9,14 @@ from importlib.metadata import version
 
 import pytest
 
+import kubeproof
 from kubeproof.conformance.cli.output import Job
 from kubeproof.conformance.run.internal_errors import DEBUG, ROOT, report_internal_error
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import exit_code
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.workers.processes import Processes
+from kubeproof.impl.node import Kubelet
 from tests.internal_errors import PLANTED
 
 CRASH_ON_OPEN = """
@@ -81,3 +83,13 @@ def test_an_error_in_a_worker_keeps_its_location_and_traceback(run, make_error):
     with pytest.raises((KeyError, RuntimeError), match="in crash_in_worker") as raised:
         run(lambda *_: exit_code(map(crash_in_worker, [1])))
     assert "set(verdicts)" in read_named_line(report_internal_error(raised.value))
+
+
+def test_a_served_cluster_fails_in_the_end_if_a_component_has_crashed(monkeypatch):
+    def crash(*_):
+        monkeypatch.undo()
+        raise KeyError(PLANTED)
+
+    monkeypatch.setattr(Kubelet, "work", crash)
+    with pytest.raises(KeyError, match=PLANTED), kubeproof.serve(nodes=1):
+        pass
