@@ -114,7 +114,10 @@ def verify(
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     is_single = len(found) + len(project.operators) == 1 and not (project.manifests or project.prove)
     report = replace(report, required=(*project.require, *report.required), is_single=is_single)
-    operators = (make_operator_job(each, out, cluster, release) for each in project.operators)
+    operators = (
+        _point_at_keys(make_operator_job(entry, out, cluster, release), folder, "operators", position)
+        for position, entry in enumerate(project.operators)
+    )
     closing: list[str] = []
     close: Callable[[str], object] | None = None  # takes the notes and patches that follow the results of manifests
     if not report.as_json:
@@ -127,6 +130,7 @@ def verify(
         return work(chain(explored, _distribute_jobs(found, limits, cluster, keep_steps)), limits)
     unfinished = UnfinishedResults("verify")
     jobs = (_make_resumable(_make_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found)
+    jobs = (_point_at_keys(job, folder) for job in jobs)
     code = work(chain(explored, jobs), limits)
     if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
         unfinished.end()
@@ -149,11 +153,12 @@ def _generate_manifest_jobs(
     from kubeproof.conformance.workers.processes import make_local_executor
 
     invariants, accepted = read_expectations(folder)
-    for settings in list_manifests(project, folder, release):
+    for position, settings in enumerate(list_manifests(project, folder, release)):
         executor = cluster or make_local_executor(available_processors())
         runs = None if out is None else str(out)
         results = partial(check_applications, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
-        yield from generate_event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1)
+        for job in generate_event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1):
+            yield _point_at_keys(job, folder, "manifests", position)
 
 
 def _generate_proof_jobs(project: Project, folder: Path) -> Iterator[Job]:
@@ -173,7 +178,21 @@ def _generate_proof_jobs(project: Project, folder: Path) -> Iterator[Job]:
         return [*prove_all([name], None, how, limits)]
 
     for name in list_specification_files(project, folder):
-        yield from split_job("proof", name, partial(prove, name), partial(format_proof, explain=False))
+        for job in split_job("proof", name, partial(prove, name), partial(format_proof, explain=False)):
+            yield _point_at_keys(job, folder)
+
+
+def _point_at_keys(job: Job, folder: Path, *entry: str | int) -> Job:
+    """Let the message about invalid input name its key in the configuration. `entry` is where the job's own keys are."""
+    from kubeproof.conformance.scenarios.project_errors import point_at_key
+
+    def run(_subject: str, limits: Limits) -> Result:
+        result = job.run(limits)
+        if result.verdict is Verdict.INVALID:
+            return replace(result, message=point_at_key(result.message, folder, entry))
+        return result
+
+    return job._replace(judge=run)
 
 
 def _make_resumable(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:

@@ -88,23 +88,33 @@ class Subject(NamedTuple):
     custom_controllers: tuple[str, ...] = ()
 
 
-def read_project(folder: Path) -> Project | None:
-    """Return the configuration in a folder, or None if there is none. Raises InvalidInput."""
+def read_table(folder: Path) -> Any:
+    """Return the configuration in a folder as TOML has it, or None if there is none. Raises InvalidInput."""
     own = _read_toml(folder / OWN_FILE)
     tools = _get_tool_table(_read_toml(folder / FILE))
     if own is not None and tools is not None:
         raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
-    table = tools if own is None else _get_tool_table(own) or own
+    return tools if own is None else _get_tool_table(own) or own
+
+
+def read_project(folder: Path) -> Project | None:
+    """Return the configuration in a folder, or None if there is none. Raises InvalidInput."""
+    table = read_table(folder)
     if table is None:
         return None
     try:
         project = convert(table, Project)
         _check_releases(project)
     except InvalidKey as error:
-        path = folder / (FILE if own is None else OWN_FILE)
-        heading = () if table is own else ("tool", "kubeproof")
-        raise InvalidInput(str(path), find_line(_read_text(path), (*heading, *error.keys)), error.describe()) from None
+        raise locate_error(folder, error) from None
     return project
+
+
+def locate_error(folder: Path, error: InvalidKey) -> InvalidInput:
+    """Add the file and the line of the configuration to the error about one of its keys."""
+    path = find_configuration(folder) or folder / FILE
+    heading = ("tool", "kubeproof") if _get_tool_table(_read_toml(path)) else ()
+    return InvalidInput(str(path), find_line(_read_text(path), (*heading, *error.keys)), error.describe())
 
 
 def _check_releases(project: Project) -> None:

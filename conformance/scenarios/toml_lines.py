@@ -38,7 +38,9 @@ def _parse_start(lines: list[str]) -> dict[str, Any]:
 def _contains(value: Any, keys: Keys) -> bool:
     try:
         for key in keys:
-            value = value[key]
+            # A single value may stand for a list, and is then its only entry.
+            if isinstance(key, str) or isinstance(value, list):
+                value = value[key]
     except LookupError:
         return False
     return True

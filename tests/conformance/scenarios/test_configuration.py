@@ -1,9 +1,13 @@
 """Errors in a configuration speak of its keys, and a key that takes a list also takes one value."""
 
+import json
+
 import msgspec
 import pytest
+from click.testing import CliRunner
 from msgspec import inspect
 
+from kubeproof.conformance.cli.verify import verify
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.configuration import InvalidKey, convert
@@ -34,6 +38,26 @@ def test_an_error_names_the_line_and_the_key(tmp_path, text, problem, newline):
     with pytest.raises(InvalidInput) as raised:
         read_project(tmp_path)
     assert str(raised.value) == f"{tmp_path}/kubeproof.toml:{problem}"
+
+
+@pytest.mark.parametrize(
+    ("text", "start"),
+    [
+        ("\nmanifests = 'missing.yml'", "2: `manifests`: missing.yml: "),
+        ("check = [\n'missing.log']", "2: entry 1 of `check`: missing.log: "),
+        ("[[manifests]]\nfiles = 'a.yaml'\nevents = 'node-los'", "3: `events` in entry 1 of `manifests`: expected one of"),
+        ("[manifests]\nfiles = 'a.yaml'\nonly_new = true", "3: `only_new` in `manifests`: expected"),
+        ("[operators]\nplan = 'a.yaml'\ncommand = 'true'\nstubs = 'x'", "4: `stubs` in `operators`: expected"),
+    ],
+)
+def test_the_error_of_an_engine_names_the_key_instead_of_an_option(tmp_path, monkeypatch, text, start):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "a.yaml").write_text(
+        "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}"
+    )
+    (tmp_path / "kubeproof.toml").write_text(text)
+    result = json.loads(CliRunner().invoke(verify, ["--json"]).stdout)
+    assert result["message"].startswith(f"kubeproof.toml:{start}")
 
 
 def test_an_unknown_key_gets_a_suggestion(tmp_path):

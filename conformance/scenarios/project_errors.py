@@ -1,0 +1,43 @@
+"""Points an engine's complaint about its input at the line of kubeproof.toml that caused it.
+
+`kubeproof verify` passes the entries of the configuration to the engines of other commands. These speak of their options, as in
+"--event: expected ...", or name a missing file. But the user has typed no option, and needs the key and its line instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.conformance.scenarios.project import locate_error, read_table
+
+PLURAL_KEYS = {"event": "events", "stub": "stubs"}
+"""The other keys are named like their options."""
+
+
+def point_at_key(message: str, folder: Path, entry: Keys) -> str:
+    """Return a message with the file, line and key, if it is about a key of `entry` or a missing file that the table names."""
+    culprit, _, problem = message.partition(": ")
+    values = dict(_list_values(read_table(folder), ()))
+    name = culprit.removeprefix("--").replace("-", "_")
+    key = PLURAL_KEYS.get(name, name)
+    # An only entry may be written without a list, and then has no position.
+    for keys in ((*entry, key), (*entry[:1], key)):
+        if entry and keys in values:
+            return str(locate_error(folder, reject_key(keys, problem)))
+    for keys, value in values.items():
+        if value == culprit and not (folder / culprit).exists():
+            return str(locate_error(folder, reject_key(keys, message)))
+    return message
+
+
+def _list_values(value: Any, keys: Keys) -> Iterator[tuple[Keys, Any]]:
+    yield keys, value
+    if isinstance(value, dict):
+        for key, item in value.items():
+            yield from _list_values(item, (*keys, key))
+    elif isinstance(value, list):
+        for position, item in enumerate(value):
+            yield from _list_values(item, (*keys, position))
