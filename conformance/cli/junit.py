@@ -1,7 +1,7 @@
 """Writes results as JUnit XML for `--junit`, which most CI systems display as a test report.
 
 Each result is a test case, with the text that the terminal would print. `violated` is a failure; `invalid` and `unknown` are
-errors.
+errors. A mutant that is refuted as expected passes, and a missing expected violation fails.
 """
 
 from __future__ import annotations

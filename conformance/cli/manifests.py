@@ -36,7 +36,8 @@ COUNT = click.IntRange(min=1)
     "events",
     multiple=True,
     metavar="EVENT",
-    help="install, rollout, bad_rollout, drain, upgrade, node_loss, zone_loss, scale or failover; A+B concurrently, A,B in turn. "
+    help="install, rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover; "
+    "A+B concurrently, A,B in turn. "
     "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss.",
 )
 @click.option("--from", "deployed", multiple=True, metavar="OLD", help="The deployed version or a dump: explore the change.")

@@ -1,7 +1,8 @@
-"""Opens the store that belongs to the `etcd` of a suite.
+"""Opens the store in which the API server of `kubeproof envtest` keeps its objects.
 
-That `etcd` is only a stub (etcd.py). The API server requests its arguments, and keeps the objects in its --data-dir. So they
-survive a restart of the API server, as they would with a real etcd.
+controller-runtime's envtest starts an `etcd` and a `kube-apiserver` for a test suite. Our `etcd` is only a stub (etcd.py), since
+the store runs inside the API server. So this asks the stub for its --data-dir, and opens the store there. Objects then survive a
+restart of the API server, as they would with a real etcd.
 """
 
 from __future__ import annotations

@@ -3,7 +3,8 @@
 The result is a *core*, a minimal set of operations whose responses contradict each other, and the order of the operations
 before the conflict. A typical core is a put and a later read that misses it.
 
-All operations of a core concern one key. While the set is minimized, an omitted write is assumed to have done anything to that
+Two operations that contradict each other directly are a core already. Otherwise all operations of a core concern one key.
+While the set is minimized, an omitted write is assumed to have done anything to that
 key at its revision. So the core is contradictory whatever the other operations did, and each of its members is needed.
 """
 

@@ -1,5 +1,8 @@
 """The refinement mapping from a Deployment with the strategy Recreate to models/rolling_update.py.
 
+With it, `explore --refines` checks that each write of the controllers in a script (a fixed sequence of user actions, with faults)
+is a step that the proven specification allows.
+
 The specification bounds the number of pods, terminating ones included: each pod needs a slot, called a "place", that the
 Deployment has given to its ReplicaSet. That requires waiting for the pods of a shrunk ReplicaSet, which in Kubernetes only
 Recreate does. In the mapping (see ../abstraction.py), a pod is present until it has terminated.
