@@ -211,6 +211,11 @@ class Behaviour(Enum):
 
     # ---- scheduler
 
+    UNCHANGED_FIELDS_OMITTED = Row(
+        Release.V1_34,
+        "A patch of `PodScheduled` has only the fields that differ from the cached pod.",
+        "pkg/scheduler/util/utils.go, PatchPodStatus",
+    )
     SLOW_BINDINGS_NOMINATED = Row(
         Release.V1_35,
         "A pod that waits before its binding, as for a volume, gets `status.nominatedNodeName`.",

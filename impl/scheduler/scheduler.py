@@ -363,7 +363,8 @@ class Scheduler:
         else:
             pod = queued.pod
         self._notify(Notice(_reference(pod), "FailedScheduling", "Scheduling", "Warning"), failure.message, now)
-        self._write(Report(pod, failure.reason, failure.message, failure.nomination), now)
+        release = self._profiles[pod.scheduler_name].release
+        self._write(Report(pod, failure.reason, failure.message, failure.nomination, release), now)
 
     def _release(self, pod: PodInfo, now: float) -> None:
         """Forget that a pod is going to be on a node."""

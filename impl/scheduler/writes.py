@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import PODS, delete, delete_by_name, patch, patch_by_name
+from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 
 PATCH_ATTEMPTS = 4
@@ -27,6 +28,7 @@ class Report(NamedTuple):
     reason: str = ""
     message: str = ""
     nomination: str | None = None
+    release: Release = MIXED
 
     def requests(self, now: float) -> Iterator[Request]:
         """One request, or none if the pod says so already."""
@@ -34,6 +36,10 @@ class Report(NamedTuple):
         if self.reason:
             condition = {"type": "PodScheduled", "status": "False", "reason": self.reason, "message": self.message}
             status = _with_condition(self.pod, condition, now)
+            if status and self.release.has(Behaviour.UNCHANGED_FIELDS_OMITTED):
+                old = _find_condition(self.pod, "PodScheduled")
+                changed = {field: value for field, value in status["conditions"][0].items() if old.get(field) != value}
+                status = {"conditions": [changed | {"type": "PodScheduled"}]}
         if self.nomination is not None and self.nomination != self.pod.nominated_node:
             status["nominatedNodeName"] = self.nomination or None
         if status:
@@ -84,10 +90,14 @@ class Writing(NamedTuple):
         return request is not None and request.method == "PATCH" and code in RETRIABLE and self.failures + 1 < PATCH_ATTEMPTS
 
 
+def _find_condition(pod: PodInfo, type_: str) -> dict[str, Any]:
+    conditions: dict[str, dict[str, Any]] = {each["type"]: each for each in pod.status.get("conditions") or ()}
+    return conditions.get(type_, {})
+
+
 def _with_condition(pod: PodInfo, condition: dict[str, Any], now: float) -> dict[str, Any]:
     """The change that gives a pod a condition, or {} if it has it."""
-    conditions: dict[str, dict[str, Any]] = {each["type"]: each for each in pod.status.get("conditions") or ()}
-    old = conditions.get(condition["type"], {})
+    old = _find_condition(pod, condition["type"])
     if all(old.get(field) == value for field, value in condition.items()):
         return {}
     if old.get("status") != condition["status"]:

@@ -586,6 +586,15 @@ def delete_one_of_two_avoided_apps(release):
     return is_retried(release, make_pod("web", ["db", "cache"]), make_pod("db", nodeName="a"))
 
 
+@experiment(Behaviour.UNCHANGED_FIELDS_OMITTED, having={"type", "message"}, lacking={"type", "status", "reason", "message"})
+def reject_a_pod_again(release):
+    scheduler = Scheduler(DEFAULT.with_release(release))
+    status = {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "earlier"}]}
+    scheduler.observe("pods", {"metadata": {"namespace": "a", "name": "a", "uid": "1"}, "spec": CONTAINERS, "status": status}, 0)
+    [call] = scheduler.schedule(0, min)
+    return {*json.loads(call.request.body)["status"]["conditions"][0]}
+
+
 @experiment(Behaviour.SLOW_BINDINGS_NOMINATED, having=True, lacking=False)
 def wait_for_a_volume(release):
     storage_class = {"metadata": {"name": "disk"}, "provisioner": "disk", "volumeBindingMode": "WaitForFirstConsumer"}

@@ -41,6 +41,7 @@ from kubeproof.impl.scheduler.plugins.volume_binding import VolumeBinding
 from kubeproof.impl.scheduler.writes import Eviction, Report
 
 NOMINATION = "nominatedNodeName"
+CONDITION_ORDER = "$setElementOrder/conditions"
 DIGESTS = {PODS: digest_pod, NODES: digest_node}
 BUSY_BINDINGS_PER_S = 25
 """Half of the scheduler's default rate limit. Near that, a request waits for any time after its decision."""
@@ -152,6 +153,8 @@ def _bind(attempt: Attempt, pod: PodInfo, node: str, reserved: Reserved) -> Step
 
 
 def _send(work: Report | Eviction, attempt: Attempt) -> Steps:
+    if isinstance(work, Report):
+        work = work._replace(release=attempt.view.release)
     for request in work.requests(attempt.now):
         if (yield request).code >= 400:
             return
@@ -276,7 +279,7 @@ def _find_keys(call: Call, store: Store) -> Iterable[Hashable]:
 def _state_doubt(call: Call) -> str:
     """Further plugins and extenders only reject more nodes. They excuse no binding, and no write to a kubelet's fields."""
     status = at(call.body, "status") or {}
-    foreign = [name for name in status if name not in ("conditions", "$setElementOrder/conditions", NOMINATION)]
+    foreign = [name for name in status if name not in ("conditions", CONDITION_ORDER, NOMINATION)]
     if call.subresource == "binding" or (call.resource == PODS and foreign):
         return ""
     return "the scheduler may have further plugins or extenders"
@@ -293,6 +296,7 @@ OF_SCHEDULER = (
         _find_keys,
         claims=lambda call: call.resource in (PODS, PERSISTENT_VOLUMES, PERSISTENT_VOLUME_CLAIMS),
         digests=DIGESTS,
+        ignored=frozenset({CONDITION_ORDER}),
         doubt=_state_doubt,
         # The scheduler is no Controller. This says only that a pod's own change wakes it.
         watcher=Controller(SCHEDULER, (Watched(PODS),), _do_nothing),
