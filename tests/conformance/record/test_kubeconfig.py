@@ -154,7 +154,7 @@ def test_a_plugin_gets_arguments_variables_and_the_cluster(tmp_path):
 def test_a_plugin_reads_only_from_a_terminal(tmp_path, mode, has_terminal, printed):
     script = "read token; " + printing(token="TOKEN").replace("TOKEN", "'${token:-none}'")
     path = kubeconfig(tmp_path, plugin(tmp_path, script, interactiveMode=mode), a=SERVER)
-    code = f"from {reader.__name__} import read_kubeconfig; print(read_kubeconfig({path!r}).settings().headers)"
+    code = f"from {reader.__name__} import read_kubeconfig; print(read_kubeconfig({path!r}).get_settings().headers)"
     keyboard, stdin = pty.openpty() if has_terminal else reversed(os.pipe())
     with open(keyboard, "wb", buffering=0) as keys, open(stdin, "rb") as source:
         keys.write(b"typed\n")
