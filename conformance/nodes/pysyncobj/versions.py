@@ -6,6 +6,7 @@ They are installed side by side (../installed.py), so that the same scenario can
 from __future__ import annotations
 
 import logging
+import socket
 from types import ModuleType
 
 from kubeproof.conformance.nodes.installed import Distribution, Release
@@ -40,4 +41,9 @@ def load(version: str) -> ModuleType:
     """Import the module `pysyncobj.syncobj` of a version. Raises NotInstalled."""
     logging.getLogger(PACKAGE).addHandler(logging.NullHandler())
     logging.getLogger(PACKAGE).propagate = False  # its log repeats what the properties report
-    return get_release(version).load(f"{PACKAGE}.syncobj")
+    # Its module win_inet_pton replaces these for the whole process, with functions that work only on Windows.
+    converters = socket.inet_ntop, socket.inet_pton
+    try:
+        return get_release(version).load(f"{PACKAGE}.syncobj")
+    finally:
+        socket.inet_ntop, socket.inet_pton = converters

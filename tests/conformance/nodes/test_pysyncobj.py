@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import sys
 from pathlib import Path
 from typing import Any
@@ -28,6 +29,13 @@ needed = pytest.mark.skipif(
     not all(map(versions.is_installed, versions.SHA256)),
     reason="not all versions of pysyncobj are installed: `kubeproof adapters`",
 )
+
+
+@pytest.mark.long
+@needed
+def test_loading_it_leaves_the_socket_module_intact() -> None:
+    versions.load(NEW)
+    assert socket.inet_ntop(socket.AF_INET, socket.inet_pton(socket.AF_INET, "127.0.0.1")) == "127.0.0.1"
 
 
 @pytest.mark.long
