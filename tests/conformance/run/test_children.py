@@ -22,7 +22,7 @@ def work(_):
     while True:
         pass
 
-[*Processes(2).over(work, [1], lambda: None)]
+[*Processes(2).map_unordered(work, [1], lambda: None)]
 """
 COMMAND = """
 from kubeproof.conformance.run.children import start_command

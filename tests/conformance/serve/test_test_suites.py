@@ -183,7 +183,10 @@ def test_with(kubeproof_cluster):
 def test_afterwards():
     assert "USE_EXISTING_CLUSTER" not in os.environ and threading.active_count() == 1
 """)
-    done = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    variables = os.environ | {"PYTHONPATH": str(Path(__file__).parents[3])}
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, env=variables, capture_output=True, text=True, check=False
+    )
     assert (done.returncode, "2 passed" in done.stdout) == (0, True), done.stdout
 
 
