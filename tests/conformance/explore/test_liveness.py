@@ -183,6 +183,7 @@ def lit(*states: Hashable) -> bool:
     return states[0] == "on"
 
 
+@pytest.mark.long
 def test_fairness_makes_the_difference() -> None:
     model = Model(Lamp(), ("switch", "lamp"))
     assert liveness.find_lasso(explored(model), Eventually("lit", "", lit)) is None

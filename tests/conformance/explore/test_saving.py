@@ -131,7 +131,7 @@ def test_the_state_of_another_version_is_refused_before_it_is_read(tmp_path: Pat
 
 
 @pytest.mark.parametrize("name", ["version.npy", "values", "rows.npy", "words.npy", "stepskeys.npy"])
-@pytest.mark.parametrize("harm", ["empty", "short", "other", "gone"])
+@pytest.mark.parametrize("harm", ["short", *(pytest.param(harm, marks=pytest.mark.long) for harm in ("empty", "other", "gone"))])
 def test_a_damaged_state_is_refused(tmp_path: Path, name: str, harm: str) -> None:
     stopped(tmp_path)
     path = tmp_path / "exploration" / name

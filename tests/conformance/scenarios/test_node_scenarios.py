@@ -59,6 +59,7 @@ def written(folder: Path, text: str) -> str:
     return str(folder / "own.yaml")
 
 
+@pytest.mark.long
 def test_bugs_and_left_out_properties_of_a_file_count(tmp_path: Path, node: str) -> None:
     found = explore(written(tmp_path, RAFT), (), Limits(), How(node=node))
     assert (found.verdict, found.property, found.details["as_expected"]) == (Verdict.VIOLATED, "commit_index_never_falls", False)

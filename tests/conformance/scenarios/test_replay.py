@@ -188,6 +188,7 @@ NOT_SAFETY = ["election-no-recovery", "watch-progress-silenced", "watch-starved"
 
 
 @pytest.mark.parametrize("name", [*DESCRIBED, *NOT_SAFETY])
+@pytest.mark.long
 def test_wording_makes_no_difference(tmp_path: Path, counterexample: Callable[[str], Path], name: str) -> None:
     assert edited(tmp_path, counterexample(name), lambda *_: None).verdict is Verdict.HOLDS
 

@@ -69,6 +69,7 @@ def test_yaml(server: Server, client: HTTPSConnection) -> None:
     assert b"\ndata:\n  time: '12:30'\n" in response.read()
 
 
+@pytest.mark.long
 def test_a_response_and_its_watch_event_have_the_same_managed_fields(server: Server, client: HTTPSConnection) -> None:
     """Go compares managedFields as bytes."""
     client.request("POST", MAPS, b'{"metadata": {"name": "order"}, "data": {"b": "", "a": ""}}', server.headers)

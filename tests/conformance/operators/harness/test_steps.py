@@ -20,6 +20,7 @@ CREATE_SET = Step("create", SET | {"spec": {"replicas": 0, "selector": {"matchLa
 
 
 @pytest.mark.parametrize("verb", ["patch", "apply"])
+@pytest.mark.long
 def test_steps_write_subresources(verb: Any) -> None:
     labelled = {"metadata": {"name": "a", "labels": {"a": "b"}}}
     scale = Step(verb, SET | {"subresource": "scale", "spec": {"replicas": 1}})

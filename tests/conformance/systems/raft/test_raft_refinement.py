@@ -314,6 +314,7 @@ def test_a_planted_change_is_shown_by_its_relations_only(
 
 
 @pytest.mark.parametrize(("kind", "shows"), MESSAGES.items(), ids=[kind.name for kind in MESSAGES])
+@pytest.mark.long
 def test_a_planted_message_is_shown_by_its_relation_only(kind: MessageType, shows: Set[Symbol]) -> None:
     member = state_of(FOLLOWER)
     told = RaftMessage(kind, member.id % 3 + 1, member.id, member.term)

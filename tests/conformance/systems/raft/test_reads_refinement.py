@@ -304,6 +304,7 @@ def telling(role: StateType, message: RaftMessage) -> Transition:
 
 
 @pytest.mark.parametrize(("message", "shows"), MESSAGES.values(), ids=list(MESSAGES))
+@pytest.mark.long
 def test_a_planted_message_is_shown_by_its_relation_only(message: RaftMessage, shows: Set[Symbol]) -> None:
     require_weight(READS, taken("raft-read-index")[0], telling(FOLLOWER, message), shows)
 

@@ -26,6 +26,7 @@ def test_scenarios_name_bugs_that_there_are() -> None:
 
 
 @pytest.mark.parametrize("name", WITH_BUGS)
+@pytest.mark.long
 def test_a_bug_breaks_its_property(name: str) -> None:
     scenario = load(name)
     broken, way = shortest(scenario.model(), Limits())

@@ -18,7 +18,7 @@ from tests.recorded import TESTDATA, needs_recordings
 GIVEN = TESTDATA / "kubernetes" / "baseline"
 RULES = {rule.id for rule in select_rules_for_logs()}
 SERVERS = "a1", "a2", "a3"
-pytestmark = needs_recordings
+pytestmark = [pytest.mark.long, needs_recordings]
 
 
 def read(*names):
@@ -42,7 +42,6 @@ def cut(text, begin, end):
     return b"".join(lines[int(begin * len(lines)) : int(end * len(lines))])
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("watches", [(), ("watch-a1",)])
 def test_the_real_components_keep_the_rules(watches):
     found = check(audit_logs() | read(*watches))
@@ -50,7 +49,6 @@ def test_the_real_components_keep_the_rules(watches):
     assert sum(verdict is Verdict.HOLDS for id_, verdict in found.properties.items() if id_ in RULES) >= 20
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
     monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.logs.check.FEW_EVENTS", 0)
@@ -69,7 +67,6 @@ def test_without_the_log_of_a_server_no_rule_holds_or_is_violated(servers):
     assert {verdicts[id_] for id_ in RULES & verdicts.keys()} <= {Verdict.UNKNOWN}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("begin", "end"), [(0, 0.9), (0.05, 1)])
 def test_logs_of_different_times_are_checked_in_their_common_time(begin, end):
     files = audit_logs()
