@@ -148,7 +148,7 @@ def work(task):
 
 found = []
 try:
-    for result in Cluster(sys.argv[1]).over(work, range(8), lambda: None):
+    for result in Cluster(sys.argv[1]).map_unordered(work, range(8), lambda: None):
         found.append(result)
 except WorkerLost as lost:
     print(sorted(found), lost)
