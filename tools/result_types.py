@@ -29,6 +29,13 @@ class Field(NamedTuple):
     meaning: str
 
 
+def _is_optional(type_: type[Struct], field: structs.FieldInfo) -> bool:
+    """Return whether the JSON of a type may lack this field."""
+    if type_.__struct_config__.omit_defaults:
+        return not field.required
+    return field.default is UNSET
+
+
 def list_fields(type_: type[Struct]) -> list[Field]:
     """Return the fields of a type, including the inherited ones. One without a docstring has an empty meaning."""
     meanings: dict[str, str] = {}
@@ -36,7 +43,7 @@ def list_fields(type_: type[Struct]) -> list[Field]:
         if base.__module__.startswith("kubeproof."):
             meanings |= _read_docstrings(base)
     return [
-        Field(field.encode_name, field.type, field.default is UNSET, meanings.get(field.name, ""))
+        Field(field.encode_name, field.type, _is_optional(type_, field), meanings.get(field.name, ""))
         for field in structs.fields(type_)
     ]
 
