@@ -69,8 +69,8 @@ def test_what_cannot_be_observed_does_not_count(tmp_path: Path) -> None:
     [
         ("each.body[::-1]", "each.body.replace('commit\":1', 'commit\":0')[::-1]", ["commit_index"]),
         ("in answer.sends]", "in answer.sends if each.acknowledges is None]", ["sends"]),
-        pytest.param('"letter"', '"MsgVote"', ["sends.type"], marks=pytest.mark.slow),
-        pytest.param("node.events(number, state)", "()", ["enabled"], marks=pytest.mark.slow),
+        ('"letter"', '"MsgVote"', ["sends.type"]),
+        ("node.events(number, state)", "()", ["enabled"]),
     ],
 )
 def test_a_planted_difference_is_found(tmp_path: Path, text: str, instead: str, fields: list[str]) -> None:

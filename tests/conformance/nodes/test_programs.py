@@ -112,7 +112,7 @@ def test_scenarios_end_as_expected(name: str) -> None:
     assert explore(name, (), Limits()).details["as_expected"]
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.parametrize("name", BOTH)
 def test_a_planted_bug_is_found(name: str) -> None:
     result = explore(f"{name}-restart", ["node.vote_not_stored=true"], Limits())
