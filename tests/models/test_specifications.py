@@ -92,7 +92,7 @@ def test_hints_are_up_to_date(spec: Specification) -> None:
     assert stale == []
 
 
-@pytest.mark.long
+@pytest.mark.slow  # `kubeproof verify` proves all obligations
 @every
 def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
     """Initial states, what follows from invariants, axioms, and every seventh step. `kubeproof prove` does all of them."""
