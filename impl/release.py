@@ -119,6 +119,11 @@ class Behaviour(Enum):
         "After a conflict, a StatefulSet gets the same status on a newer version from the cache.",
         "pkg/controller/statefulset/stateful_set_status_updater.go",
     )
+    ADOPTED_AS_CACHED = Row(
+        Release.V1_34,
+        "A Deployment continues with the cached version of a ReplicaSet that it has adopted, so its next update conflicts.",
+        "pkg/controller/controller_ref_manager.go, ClaimReplicaSets",
+    )
     TERMINATING_PODS_EVICTED = Row(
         Release.V1_34,
         "A taint also evicts pods that are terminating already.",

@@ -34,6 +34,7 @@ from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size
 from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
+from kubeproof.impl.release import Behaviour
 
 Resizing = Generator[Request, Response, Object]
 RETRIES = Retries(attempts=15)
@@ -44,7 +45,11 @@ def _reconcile(fixes: Fixes, hasher: TemplateHash, view: View, _memory: None, ke
     deployment = view.get(DEPLOYMENTS, key)
     if deployment is None:
         return None
-    found = yield from claim(deployment, DEPLOYMENTS, REPLICA_SETS, candidates(view, REPLICA_SETS, deployment))
+    cached = candidates(view, REPLICA_SETS, deployment)
+    found = yield from claim(deployment, DEPLOYMENTS, REPLICA_SETS, cached)
+    if view.release.has(Behaviour.ADOPTED_AS_CACHED) and found != cached:
+        claimed = set(map(key_of, found))
+        found = [replica_set for replica_set in cached if key_of(replica_set) in claimed]
     if not is_deleted(deployment):
         deployment = yield from written(deployment, pause_or_resume(deployment, now))
     rollout = yield from update_newest(rollout_of(deployment, found), now)

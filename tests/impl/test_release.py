@@ -24,6 +24,7 @@ from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.controllers import controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.cron_job import cron_job
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.options import no_time_zones
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
@@ -112,6 +113,19 @@ def change_a_stateful_set_during_its_sync(release):
     next(step)
     view.put(STATEFUL_SETS, key, stale | {"metadata": stale["metadata"] | {"resourceVersion": "99"}})
     return [json.loads(retry.body)["metadata"]["resourceVersion"] for retry in map(step.send, [Response(409, {})])]
+
+
+@experiment(Behaviour.ADOPTED_AS_CACHED, having=409, lacking=200)
+def adopt_a_replica_set(release):
+    cluster = Managed(release)
+    cluster.stop("manager")
+    cluster.create(REPLICA_SETS, spec=WORKLOAD)
+    cluster.create(DEPLOYMENTS, spec=WORKLOAD)
+    step = DEPLOYMENT.reconcile(copy_view(cluster, release, DEPLOYMENTS, REPLICA_SETS), None, Key("default", "web"), 0)
+    request = next(step)
+    while request.method != "PUT":
+        request = step.send(cluster.send(request))
+    return cluster.send(request).code
 
 
 @experiment(Behaviour.TERMINATING_PODS_EVICTED, having=True, lacking=False)

@@ -7,8 +7,10 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.controllers.bugs import NO_BUGS
-from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.deployment import DEPLOYMENT, _in_proportion
+from kubeproof.impl.controllers.deployment_revisions import MAXIMUM
 from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.rollout import Rollout
 from tests.impl.controllers.bench import Bench, conditions, names, new_image, workload
 
 REVISION, HISTORY = "deployment.kubernetes.io/revision", "deployment.kubernetes.io/revision-history"
@@ -82,6 +84,16 @@ def test_scales_in_proportion_during_a_rollout() -> None:
     assert sizes(bench) == {"app:1": 11, "unready:2": 7}
     bench.patch("Deployment", "web", {"spec": {"replicas": 0}})
     assert sizes(bench) == {"app:1": 0, "unready:2": 0}
+
+
+def test_no_replica_set_grows_once_the_decrease_is_distributed() -> None:
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 2}}
+    active = [
+        {"metadata": {"name": name, "creationTimestamp": "", "annotations": {MAXIMUM: maximum}}, "spec": {"replicas": size}}
+        for name, size, maximum in (("old", 6, "12"), ("new", 2, "4"))
+    ]
+    rollout = Rollout({"spec": {"replicas": 5, "strategy": strategy}}, None, ())
+    assert [size for _, size in _in_proportion(rollout, active)] == [5, 2]
 
 
 def test_pause() -> None:
