@@ -28,7 +28,7 @@ from kubeproof.conformance.workers.processes import map_in_order
 TASK_WRITES = 1000
 """A task has at least so many writes, except for the last."""
 SEGMENT_CALLS = 20_000
-"""A segment has at least so many calls, and lasts for several margins."""
+"""A segment has so many new calls, or up to twice as many in order to last for eight margins."""
 MARGIN_S = 70
 """A segment also has the calls of this time after its end, and of twice this time before its start."""
 
@@ -72,18 +72,23 @@ def explain_writes(
 
 
 def _split(calls: Iterable[Call], settings: Settings) -> Iterator[_Segment]:
-    margin_s = max(MARGIN_S, settings.longest_lag_s)
+    wanted_margin_s = max(MARGIN_S, settings.longest_lag_s)
     taken: list[Call] = []
     since = -inf
     summary = None
+    kept_calls = 0
     for call in calls:
-        if len(taken) >= SEGMENT_CALLS and taken[-1].ended - taken[0].ended > 8 * margin_s:
-            until = call.ended - margin_s
+        margin_s = min(wanted_margin_s, (taken[-1].ended - taken[0].ended) / 8) if taken else 0
+        if len(taken) >= kept_calls + (SEGMENT_CALLS if margin_s == wanted_margin_s else 2 * SEGMENT_CALLS):
+            if margin_s < settings.lag_s:
+                settings = settings._replace(lack="the logs have too many writes a second to keep all recent versions")
+            until = max(since, call.ended - margin_s)
             store = Store(taken, settings, summary)
             yield _Segment(store, since, until)
             since = until
             summary = store.summarize(since - 2 * margin_s)
             taken = [kept for kept in taken if kept.ended >= since - 2 * margin_s]
+            kept_calls = len(taken)
         taken.append(call)
     if taken:
         yield _Segment(Store(taken, settings, summary), since, inf)

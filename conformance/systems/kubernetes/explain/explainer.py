@@ -96,22 +96,22 @@ class Explainer:
             windows.append((settings.longest_lag_s, 0))
         searches: list[Search] = []
         for lag_s, skew_s in windows:
-            options = self._list_options(call, lag_s, skew_s)
-            searches += self._search(options, 0 if searches else FREE_SYNCS, is_decisive=not lack and not is_idle)
+            turns = islice(_take_turns(self._list_options(call, lag_s, skew_s)), FREE_SYNCS if is_idle else None)
+            searches += self._search(turns, 0 if searches else FREE_SYNCS, is_decisive=not lack)
             if call in self._explained or is_idle:
                 return None
             lack = next((search.cache.lack for search in searches if search.cache.lack), lack)
         nearest = min((search.nearest for search in searches if search.nearest), key=lambda miss: miss.distance, default=Miss())
-        if not lack and all(search.has_ended for search in searches) and self._may_follow_loss(call):
+        if not lack and self._may_follow_loss(call):
             lack = "the logs lack a write of a pod that the reference sends first; it may have reached no API server"
         if lack:
             return self._report(Status.UNDECIDED, call, nearest, lack)
         return self._report(Status.UNEXPLAINED, call, nearest, self._find_doubt(call, nearest, searches))
 
-    def _search(self, options: Iterator[_Option], free: int, *, is_decisive: bool) -> list[Search]:
+    def _search(self, turns: Iterator[_Option], free: int, *, is_decisive: bool) -> list[Search]:
         """Advance the searches for a write in turns, until one succeeds. Return those that were started."""
         started = []
-        for count, (key, kept, search) in enumerate(_take_turns(options)):
+        for count, (key, kept, search) in enumerate(turns):
             if search not in started:
                 started.append(search)
             is_decisive = is_decisive and not search.cache.lack
@@ -130,7 +130,8 @@ class Explainer:
         if call.subresource != "status" or settings.is_complete:
             return False
         for count, (_, _, search) in enumerate(islice(_take_turns(self._list_options(call, settings.lag_s, 0)), LOSSY_SYNCS)):
-            self._budget.pay(count, is_decisive=True)
+            if count >= FREE_SYNCS and not self._budget.pay(count, is_decisive=True):
+                break
             self._budget.spent += 1
             search.cache.loses_requests = True
             if search.advance():

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Su
 from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path, run_sync
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.controller import Change, Controller
-from kubeproof.impl.client.requests import NAMESPACES
+from kubeproof.impl.client.requests import NAMESPACES, RESOURCE_QUOTAS
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.release import Release
 
@@ -87,7 +87,9 @@ def _predict_changes(subject: Subject, store: Store, request: Request, time: flo
     if request.method == "POST":
         recent = store.list_recent(NAMESPACES, Key("", key.namespace), time, time)
         is_closed = any(not version.value or "deletionTimestamp" in version.value["metadata"] for version in recent)
-        return None if is_closed or not store.has_any(resource) else ()
+        # A log without rejected requests hides those that a quota has denied.
+        may_be_denied = not store.has_conflicts and any(store.list_keys(RESOURCE_QUOTAS, key.namespace))
+        return None if is_closed or may_be_denied or not store.has_any(resource) else ()
     stored = store.find_value(resource, key, time)
     if stored is None:
         return None

@@ -48,7 +48,7 @@ class Miss(NamedTuple):
 class _Guess(NamedTuple):
     omitted: frozenset[Omission]
     variant: int
-    delay_s: int = 0
+    delay_s: float = 0
     horizon: float = inf
 
 
@@ -109,9 +109,12 @@ class Search:
         if not guess.delay_s:
             self._push_older(guess, weight, is_urgent=is_nearer)
             self._push(guess._replace(delay_s=self._longest_delay_s), DELAY_COST * max(cost, 1), weight)
+            # A ReplicaSet reads the clock for its status after it has written its pods.
+            if int(self._required[-1].began) > int(self.cache.until):
+                self._push(guess._replace(delay_s=self.cache.until - self._required[-1].began), 2 * max(cost, 1), weight)
         elif guess.delay_s == self._longest_delay_s and _differ(miss, self._misses[guess._replace(delay_s=0)]):
             # The time matters to this sync. Objects have whole seconds.
-            for delay_s in range(1, guess.delay_s):
+            for delay_s in range(1, self._longest_delay_s):
                 self._push(guess._replace(delay_s=delay_s), cost * delay_s, weight)
         return None
 

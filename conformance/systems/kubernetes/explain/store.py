@@ -15,7 +15,7 @@ from math import inf
 from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, Settings, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
     ANY_REVISION,
     NO_START,
@@ -64,7 +64,6 @@ class Store:
         self.has_conflicts = any(call.code == 409 for call in calls)
         self._unlogged: list[float] = []
         """The times of the versions that prove that requests are missing, such as those to another API server."""
-        self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if call.code in (503, 504)]])
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {resource: {} for resource in before.resources}
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
@@ -74,8 +73,16 @@ class Store:
             if versions := derive_versions(own, timeline, before.versions.get((resource, key))):
                 self._add(resource, key, versions)
         self._unlogged.sort()
+        self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if self._shows_disturbance(call)]])
         self.has_kubelets = settings.is_complete or self._doubt_silent_nodes()
         """Whether the recording has any status of a pod from a kubelet."""
+
+    def _shows_disturbance(self, call: Call) -> bool:
+        """Whether a request has timed out, or its conflict proves that a cache lags by nearly as much as is assumed."""
+        if call.code == 409 and call.sender and call.method == "PUT":
+            long_before = call.began - 0.8 * self.settings.lag_s
+            return 0 < call.base < read_revision(self.find_value(call.resource, call.key, long_before))
+        return call.code in (503, 504)
 
     def _doubt_silent_nodes(self) -> bool:
         """Mark the pods of each node whose kubelet is missing from the recording. Return whether any kubelet is present."""

@@ -196,7 +196,7 @@ def test_segments_and_workers_change_no_result(check, monkeypatch):
     events = record(3, 600)
     plant_image(events)
     whole = check(events).details
-    monkeypatch.setattr(engine, "SEGMENT_CALLS", 10)
+    monkeypatch.setattr(engine, "SEGMENT_CALLS", 50)
     monkeypatch.setattr(engine, "TASK_WRITES", 50)
     split = check(events, jobs=2).details
     assert (split.writes, split.unexplained_writes) == (whole.writes, whole.unexplained_writes)
