@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Iterable
+from functools import lru_cache
 from typing import NamedTuple
 
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, sent_unless_gone
@@ -61,14 +62,18 @@ def _subsets(service: Object, pods: Iterable[Object]) -> tuple[list[Object], boo
     by_readiness = sorted(present, key=lambda pod: not (publishes or is_ready(pod)))
     for pod in by_readiness[:MOST]:
         address = _address(service, pod, families[0], is_ready=publishes or is_ready(pod))
-        ports = [{name: text for name, text in port.items() if text} for port in services.ports(service, pod)]
-        texts = [json.dumps(each, sort_keys=True) for each in ports]
+        texts = [_encode_port(*port.items()) for port in services.ports(service, pod)]
         for port in texts or ([""] if not service["spec"].get("ports") else []):
             by_port[port].add(address)
     by_addresses: defaultdict[tuple[Address, ...], list[str]] = defaultdict(list)
     for port, addresses in by_port.items():
         by_addresses[tuple(sorted(addresses))].append(port)
     return [_subset(addresses, ports) for addresses, ports in sorted(by_addresses.items())], len(present) <= MOST
+
+
+@lru_cache(maxsize=1024)
+def _encode_port(*fields: tuple[str, object]) -> str:
+    return json.dumps({name: value for name, value in fields if value}, sort_keys=True)
 
 
 def _address(service: Object, pod: Object, family: str, *, is_ready: bool) -> Address:

@@ -97,7 +97,7 @@ def copy_view(cluster, release, *resources):
     view = View(release)
     for resource in resources:
         for value in cluster.list(resource):
-            view.put(resource, key_of(value), value)
+            view.put(resource, key_of(value), cluster.send(requests.get(resource.path(*key_of(value)))).body)
     return view
 
 
@@ -119,7 +119,7 @@ def change_a_stateful_set_during_its_sync(release):
 def adopt_a_replica_set(release):
     cluster = Managed(release)
     cluster.stop("manager")
-    cluster.create(REPLICA_SETS, spec=WORKLOAD)
+    cluster.create(REPLICA_SETS, metadata={"name": "web", "labels": WEB}, spec=WORKLOAD)
     cluster.create(DEPLOYMENTS, spec=WORKLOAD)
     step = DEPLOYMENT.reconcile(copy_view(cluster, release, DEPLOYMENTS, REPLICA_SETS), None, Key("default", "web"), 0)
     request = next(step)

@@ -61,6 +61,7 @@ class Cache(View):
         self._horizon = horizon
         self._omitted = omitted
         self._pending = pending
+        self._got: dict[Hashable, Object | None] = {}
         self.read: dict[Hashable, dict[Key, Version]] = {}
         self.writes = 0
         """How many writes the sync has sent."""
@@ -72,7 +73,9 @@ class Cache(View):
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
         if self.writes and resource in self._rereads:
             return self.reread(resource, Key(*key))
-        return self._get_cached(resource, Key(*key))
+        if (resource, key) not in self._got:
+            self._got[resource, key] = self._get_cached(resource, Key(*key))
+        return self._got[resource, key]
 
     def all(self, resource: Resource) -> list[Object]:
         return self.select(resource, _index_all, "")
@@ -108,6 +111,8 @@ class Cache(View):
         is_unmentioned = not recent and key.name and not store.list_versions(resource, key)
         if is_unmentioned and not (store.has_any(resource) and store.has_start(key.namespace)):
             self.note_lack(f"the logs lack {_describe(resource, key)}")
+        elif is_unmentioned and (resource, key.namespace) in store.unnamed:
+            self.note_lack(f"the logs lack the names of new {resource.plural}")
         return recent
 
     def list_omissions(self) -> Iterator[tuple[Omission, bool]]:

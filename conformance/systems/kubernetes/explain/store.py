@@ -30,8 +30,8 @@ from kubeproof.impl.client.view import Index, Key, key_of
 
 Digest = Callable[[Object], object]
 """Returns the part of an object that a controller reads."""
-PERIOD_S = 60
-"""Indexes are narrowed to the objects of such a period, so that a query does not pay for those of other times."""
+PERIODS_S = (60, 2)
+"""Indexes are narrowed to the objects of such periods, so that a query does not pay for those of other times."""
 SUSPICION_S = 300
 """For so long around a write that is missing, others may be missing without a trace."""
 SILENT_PODS = 3
@@ -40,6 +40,7 @@ UNKNOWN = object()
 """With a namespace, the value under which every index has the objects whose content is not recorded."""
 SELF_WRITTEN = (POD_DISRUPTION_BUDGETS, RESOURCE_QUOTAS)
 """The API server writes these while it handles requests for other objects."""
+_get_began = attrgetter("began")
 
 
 class Summary(NamedTuple):
@@ -62,6 +63,8 @@ class Store:
         self.kinds: dict[tuple[str, str], tuple[Resource, bool]] = {}
         """By apiVersion and kind, the collection and whether it has namespaces."""
         self.has_conflicts = any(call.code == 409 for call in calls)
+        self.unnamed = {(call.resource, call.key.namespace) for call in calls if call.code == 201 and not call.key.name}
+        """The collections and namespaces in which an object was created under an unknown name."""
         self._unlogged: list[float] = []
         """The times of the versions that prove that requests are missing, such as those to another API server."""
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {resource: {} for resource in before.resources}
@@ -170,7 +173,7 @@ class Store:
         """Return the versions that may have been the latest between two times, the newest first."""
         versions = self.list_versions(resource, key, digest)
         recent = []
-        for index in reversed(range(bisect_left(versions, until, key=attrgetter("began")))):
+        for index in reversed(range(bisect_left(versions, until, key=_get_began))):
             recent.append(versions[index])
             if versions[index].ended < since:
                 break
@@ -188,12 +191,14 @@ class Store:
         keys = self._indexes[resource, index].get(value)
         if not keys:
             return []
-        since -= since % PERIOD_S
-        until += PERIOD_S - until % PERIOD_S
-        query = resource, index, value, since, until
-        if query not in self._periods:
-            self._periods[query] = [key for key in keys if _may_exist(self.list_versions(resource, key), since, until)]
-        return self._periods[query]
+        for period_s in PERIODS_S:
+            start = since - since % period_s
+            end = until + period_s - until % period_s
+            query = resource, index, value, start, end
+            if query not in self._periods:
+                self._periods[query] = [key for key in keys if _may_exist(self.list_versions(resource, key), start, end)]
+            keys = self._periods[query]
+        return keys
 
     def _build_index(self, resource: Resource, index: Index) -> dict[Hashable, list[Key]]:
         built = defaultdict(list)
