@@ -58,9 +58,11 @@ _decode_spec = lru_cache(maxsize=1024)(msgspec.json.Decoder().decode)
 def decode_version(version: Changed, key: Key, old: Object | None) -> Object | None:
     """Return the object of a version, or None if the logs do not have it. `old` is the one before it."""
     request = version.request
+    is_whole = bool(version.content) and version.form not in (facts.REDUCED, facts.PARTIAL)
+    # The content may come from another client, which has read only a part of the scaled object.
+    if not is_whole and old and request and request.replicas is not None:
+        return _scale(old, version.at, request.replicas)
     if not version.content or version.form == facts.REDUCED:
-        if old and request and request.replicas is not None:
-            return _scale(old, version.at, request.replicas)
         return None
     value: Object = _decode(version.content)
     metadata = value.setdefault("metadata", {})

@@ -67,6 +67,20 @@ def test_a_patch_without_a_response_is_applied(phase, expected):
     assert decide(lower(replace_after(phase).audit), SURPLUS) == expected
 
 
+@pytest.mark.parametrize(("replicas", "expected"), [(0, "holds"), (1, "holds"), (3, "violated")])
+def test_a_read_of_metadata_does_not_hide_a_scale(replicas, expected):
+    logs = start(2, "ab")
+    scale(logs, replicas)
+    metadata = logs.objects["replicasets", "team/web"]["metadata"]
+    logs.audit[-1]["objectRef"]["subresource"] = "scale"
+    logs.audit[-1]["responseObject"] = {"kind": "Scale", "metadata": metadata, "spec": {"replicas": replicas}}
+    logs.now -= STEP_S - 1
+    logs.read("admin", "replicasets", "team/web")
+    logs.audit[-1]["responseObject"] = {"kind": "PartialObjectMetadata", "metadata": metadata}
+    logs.delete(SETS, "pods", "team/b")
+    assert decide(logs.audit, NEEDED) == expected
+
+
 def test_neighbours_hide_nothing():
     assert decide(add_neighbours(start(1, "ab").audit), SURPLUS) == "violated"
 
