@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from base64 import b64decode
 from collections.abc import Hashable, Iterable
 
@@ -55,6 +56,9 @@ def _start_deleter(attempt: Attempt) -> Steps:
         view.note_lack("the reference expects deletecollection of every resource")
 
     def respond(request: Request) -> object:
+        if call.subresource == "finalize" and request.path.endswith("/status") and request.method == "PUT":
+            # The reference words its conditions differently, so it would rewrite those that the release leaves as they are.
+            return Response(200, json.loads(request.body))
         if request.method != "GET":
             is_other_collection = request.method == "DELETE" and request.path != call.path
             return Response(200, {}) if is_other_collection else FORWARD

@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.explain.subjects.snapshots import 
     find_reserved_claim,
     index_by_claim,
     index_decisions,
+    list_orders,
     list_snapshots,
 )
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -211,12 +212,13 @@ def _evict(attempt: Attempt, victim: PodInfo) -> Steps:
 
 def _find_preemptor(attempt: Attempt, pod: PodInfo) -> PodInfo | None:
     """Return a waiting pod whose preemption evicts a pod, or takes the node for which that is nominated."""
+    profile = _make_profile(attempt.view.release)
     for preemptor in map(PodInfo, attempt.view.select(PODS, by_node, "")):
         if preemptor.priority <= pod.priority or not _is_queued(preemptor):
             continue
         _note_limits(attempt, preemptor)
         for snapshot in list_snapshots(attempt, preemptor):
-            if _displaces(schedule(_make_profile(attempt.view.release), preemptor, snapshot), pod):
+            if any(_displaces(schedule(profile, preemptor, ordered), pod) for ordered in list_orders(snapshot, pod)):
                 return preemptor
     return None
 
@@ -242,8 +244,11 @@ def _send_overdue(attempt: Attempt, pod: PodInfo) -> Steps:
         return
     _note_limits(attempt, pod)
     is_new = _find_condition(pod.object, "PodScheduled").get("reason") in (None, "SchedulingGated")
+    # A pod that has fitted ever since its rejection was rejected on a stale cache, and is retried when that catches up.
+    versions = attempt.view.store.list_versions(PODS, attempt.key)
+    reports = [version.ended for version in versions if version.call.sender == SCHEDULER and version.began < attempt.now]
     for age_s in (0,) if is_new else RETRY_AGES_S:
-        node = _find_free_node(attempt, pod, attempt.now - age_s)
+        node = _find_free_node(attempt, pod, max([attempt.now - age_s, *reports]))
         if not node:
             break
     if node:

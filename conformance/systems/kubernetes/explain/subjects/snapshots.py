@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from copy import copy
 from itertools import chain, combinations, islice
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
@@ -22,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PODS, Object
 from kubeproof.impl.client.view import Key, View, by_namespace, by_node
 from kubeproof.impl.controllers.kinds import STORED
-from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo, Profile, Snapshot
+from kubeproof.impl.scheduler.framework import NodeInfo, ObjectInfo, PodInfo, Profile, Snapshot
 from kubeproof.impl.scheduler.framework.explanation import all_rejections
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.claims import SELECTED_NODE, all_claim_names
@@ -130,6 +131,21 @@ def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[S
         yield _make_snapshot(attempt, nodes, [_assume(other, places.get(key)) for key, other in pods.items()])
 
 
+def list_orders(snapshot: Snapshot, pod: PodInfo) -> Iterator[Snapshot]:
+    """Yield a snapshot with a pod at each position among its equals on its node. That order and the budgets decide the victim."""
+    node = snapshot.nodes.get(pod.node_name)
+    if node is None or pod.has_ended:
+        yield snapshot
+        return
+    others = [other for other in node.pods if other.key != pod.key]
+    rank = pod.priority, pod.status.get("startTime")
+    ties = [index for index, other in enumerate(others) if (other.priority, other.status.get("startTime")) == rank]
+    for index in (len(others), *ties):
+        reordered = copy(snapshot)
+        reordered.nodes = {**snapshot.nodes, node.name: NodeInfo(node.node, (*others[:index], pod, *others[index:]))}
+        yield reordered
+
+
 def _list_scopes(pod: PodInfo) -> list[str]:
     """Return the namespaces whose pods a pod's requirements count on all nodes. "" stands for all namespaces."""
     terms = [term for kind in ("podAffinity", "podAntiAffinity") for term in items(pod.spec, "affinity", kind, REQUIRED)]
@@ -197,13 +213,7 @@ def _assume(pod: PodInfo, node: str | None) -> PodInfo:
 
 
 def _make_snapshot(attempt: Attempt, nodes: Iterable[Object], pods: Iterable[PodInfo]) -> Snapshot:
-    def rank(pod: PodInfo) -> int:
-        """Of equal pods, preemption takes the last started one, or the first other one. Let that be the written pod."""
-        if pod.key != attempt.key:
-            return 0
-        return 1 if pod.status.get("startTime") else -1
-
-    placed = Snapshot.of([ObjectInfo(node) for node in nodes], sorted(pods, key=rank))
+    placed = Snapshot.of([ObjectInfo(node) for node in nodes], pods)
     written = [call.key for call in attempt.calls if call.method == "PUT"]
     return _LazySnapshot(placed, PreferringView(attempt.view, written))
 

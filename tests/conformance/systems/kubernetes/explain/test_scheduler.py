@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference, Status
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
-from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS
 from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.release import Release
 
@@ -115,6 +115,31 @@ def test_a_scheduler_must_not_reset_the_status_of_its_victim():
     log.evict("victim", phase="Pending")
     [finding] = log.explain()
     assert (finding.differences, finding.doubt) == ((Difference(("status", "phase"), "Pending", "Running"),), "")
+
+
+@pytest.mark.parametrize("allowed", range(4))
+@pytest.mark.parametrize("victim", "xyz")
+def test_any_of_equal_pods_may_be_the_victim_whatever_their_budget_allows(victim, allowed):
+    log = Log()
+    log.add_node("a", 3)
+    for name in "xyz":
+        log.add_pod(name, 1, nodeName="a")
+    budget = {"spec": {"selector": SPREAD["labelSelector"]}, "status": {"disruptionsAllowed": allowed}}
+    log.create(POD_DISRUPTION_BUDGETS, "PodDisruptionBudget", {"namespace": "n", "name": "b"}, **budget)
+    log.add_pod("urgent", 1, priority=1)
+    log.evict(victim)
+    assert log.explain() == []
+
+
+def test_a_rejection_from_a_stale_cache_must_be_made_up_for():
+    log = Log()
+    log.add_pod("fitting", 1)
+    log.add_node("a", 1)
+    log.report("fitting", UNSCHEDULABLE)
+    assert log.explain() == []
+    log.now += 100
+    log.add_node("b", 1)
+    assert [finding.status for finding in log.explain()] == [Status.MISSING]
 
 
 def test_a_pod_takes_room_before_its_binding_arrives():

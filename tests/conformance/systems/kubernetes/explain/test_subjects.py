@@ -76,6 +76,16 @@ def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
         assert call.place in [finding.place for finding in explain(controller, changed).findings], call.path
 
 
+def test_a_namespace_is_finalized_without_rewording_its_conditions():
+    calls = deepcopy(record_script("namespaces"))
+    for call in calls:
+        if call.subresource == "status" and call.sender == "namespace-controller":
+            call.sender = ""
+            call.response["status"]["conditions"][0]["message"] = "All resources successfully discovered"
+    assert any(call.subresource == "finalize" for call in calls)
+    assert explain("namespace-controller", calls).findings == []
+
+
 def test_a_journal_lacks_nothing():
     store = Store(record_script("preemption"), COMPLETE)
     versions = [version for key in store.list_keys(PODS) for version in store.list_versions(PODS, key)]
