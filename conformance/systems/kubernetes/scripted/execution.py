@@ -312,7 +312,7 @@ class Execution(Processes):
 
     def _send(self, process: str, request: Request) -> Response:
         """Serve a request of a process."""
-        if "/events" in request.path and request.method != "GET":
+        if "/events" in request.path and request.method not in ("GET", "DELETE"):
             return NO_EVENTS
         if "watch" in request.query:
             return self._watch(process, request)
