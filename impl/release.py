@@ -124,6 +124,11 @@ class Behaviour(Enum):
         "A Deployment continues with the cached version of a ReplicaSet that it has adopted, so its next update conflicts.",
         "pkg/controller/controller_ref_manager.go, ClaimReplicaSets",
     )
+    CLAIMS_OF_REJECTED_PODS_OWNED = Row(
+        Release.V1_34,
+        "A StatefulSet sets the owner of a pod's claims even if the pod is rejected, as by a quota.",
+        "pkg/controller/statefulset/stateful_pod_control.go, CreateStatefulPod",
+    )
     TERMINATING_PODS_EVICTED = Row(
         Release.V1_34,
         "A taint also evicts pods that are terminating already.",

@@ -197,8 +197,7 @@ def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Wo
             # processReplica returns no error here, and no change of a claim requeues the StatefulSet.
             return
         yield from create_claims(view, stateful_set, ordinal)
-        created = yield from sent(create(PODS.path(stateful_set["metadata"]["namespace"]), new))
-        yield from own_claims(view, stateful_set, ordinal, created, is_surplus=False)
+        yield from _create_pod(view, stateful_set, ordinal, new)
     elif has_ended(pod):
         if not is_deleted(pod):
             yield from sent(fixes.delete(PODS, pod))
@@ -208,6 +207,18 @@ def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Wo
             yield from own_claims(view, stateful_set, ordinal, pod, is_surplus=False)
         if not situation.is_ordered or situation.is_healthy(ordinal):
             yield from _restore_identity(view, stateful_set, ordinal, pod)
+
+
+def _create_pod(view: View, stateful_set: Object, ordinal: int, pod: Object) -> Work:
+    """Create a pod, and set the owner of its claims (CreateStatefulPod). Raises Failed."""
+    response = yield create(PODS.path(stateful_set["metadata"]["namespace"]), pod)
+    if response.code < 400:
+        yield from own_claims(view, stateful_set, ordinal, response.body, is_surplus=False)
+        return
+    if response.code != 409 and view.release.has(Behaviour.CLAIMS_OF_REJECTED_PODS_OWNED):
+        rejected = {"kind": "Pod", "metadata": pod["metadata"] | {"uid": ""}}
+        yield from own_claims(view, stateful_set, ordinal, rejected, is_surplus=False)
+    raise Failed(str(response.body.get("message", "")))
 
 
 def _scale_down(fixes: Fixes, view: View, situation: Situation) -> Work:

@@ -128,6 +128,16 @@ def adopt_a_replica_set(release):
     return cluster.send(request).code
 
 
+@experiment(Behaviour.CLAIMS_OF_REJECTED_PODS_OWNED, having=True, lacking=False)
+def deny_the_pod_of_a_stateful_set(release):
+    cluster = Managed(release)
+    cluster.create(requests.RESOURCE_QUOTAS, spec={"hard": {"pods": "0"}})
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    spec = WORKLOAD | {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}
+    cluster.create(STATEFUL_SETS, spec=spec | {"persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"}})
+    return "ownerReferences" in cluster.list(requests.PERSISTENT_VOLUME_CLAIMS)[0]["metadata"]
+
+
 @experiment(Behaviour.TERMINATING_PODS_EVICTED, having=True, lacking=False)
 def taint_the_node_of_a_terminating_pod(release):
     view = View(release)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Any, NamedTuple
 
 from kubeproof.impl.client.requests import Object, Resource
@@ -76,6 +77,8 @@ class Settings(NamedTuple):
     """Why the recording as a whole cannot show that a write is wrong."""
     custom: Collection[str] = ()
     """The controllers that users have replaced with their own. Their writes are not compared with the reference."""
+    common_time: tuple[float, float] = (-inf, inf)
+    """The period that the logs of all API servers cover."""
 
 
 def read_revision(value: Any, part: str = "metadata") -> int:

@@ -33,14 +33,19 @@ POINTERS = frozenset({"gracePeriodSeconds", "terminationGracePeriodSeconds", "ru
 MINOR = frozenset({"annotations", "reason", "hints", "preconditions", "propagationPolicy", "terminatingReplicas", "startTime"})
 """A difference only in these proves no violation: they describe, or depend on feature gates or on objects that logs omit."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
-_POD = next(kind for kind in KINDS if kind.name == "Pod")
+_STRATEGIES = {kind.plural: kind.strategy for kind in KINDS if kind.name in ("Pod", "Job", "PersistentVolumeClaim")}
+"""The kinds that controllers create from templates, which lack some defaults of a whole object."""
 
 
 def decode_body(request: Request) -> Any:
-    """Return the body of a request of the reference as an audit log would have it: a new pod has its defaults."""
+    """Return the body of a request of the reference as an audit log would have it: a new object has its defaults."""
     body = msgspec.json.decode(request.body or b"{}")
-    if request.method == "POST" and request.path.endswith("/pods"):
-        _POD.strategy.default(body)
+    plural = request.path.rpartition("/")[2]
+    if request.method == "POST" and plural in _STRATEGIES:
+        body.setdefault("status", {})
+        _STRATEGIES[plural].default(body)
+        if plural == "jobs" and not body["metadata"].get("labels"):
+            body["metadata"]["labels"] = body["spec"]["template"].get("metadata", {}).get("labels")
     return body
 
 

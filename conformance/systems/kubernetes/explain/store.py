@@ -24,7 +24,16 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     Version,
     derive_versions,
 )
-from kubeproof.impl.client.requests import NAMESPACES, POD_DISRUPTION_BUDGETS, PODS, RESOURCE_QUOTAS, Object, Resource
+from kubeproof.impl.client.requests import (
+    ENDPOINTS,
+    NAMESPACES,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    RESOURCE_QUOTAS,
+    SERVICES,
+    Object,
+    Resource,
+)
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Index, Key, key_of
 
@@ -72,13 +81,25 @@ class Store:
         self._periods: dict[Hashable, list[Key]] = {}
         self._distinct: dict[Hashable, list[Version]] = {}
         timeline = Timeline(calls)
-        for (resource, key), own in _group_by_object(calls, before.versions).items():
+        groups = _group_by_object(calls, before.versions)
+        for resource, key in sorted(groups, key=lambda name: name[0] == ENDPOINTS):
+            own = groups[resource, key]
+            if resource == ENDPOINTS and not settings.is_complete:
+                own += self._list_silent_deletions(key)
             if versions := derive_versions(own, timeline, before.versions.get((resource, key))):
                 self._add(resource, key, versions)
         self._unlogged.sort()
         self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if self._shows_disturbance(call)]])
         self.has_kubelets = settings.is_complete or self._doubt_silent_nodes()
         """Whether the recording has any status of a pod from a kubelet."""
+
+    def _list_silent_deletions(self, key: Key) -> list[Call]:
+        """Return the deletions of Endpoints that the API server makes when it removes their Service. They are not audited."""
+        removals = [version.call for version in self.list_versions(SERVICES, key) if not version.value and not version.lack]
+        return [
+            Call(call.place, "", "DELETE", ENDPOINTS, key, "", None, 200, {"metadata": {}}, call.began, call.ended)
+            for call in removals
+        ]
 
     def _shows_disturbance(self, call: Call) -> bool:
         """Whether a request has timed out, or its conflict proves that a cache lags by nearly as much as is assumed."""
@@ -134,6 +155,9 @@ class Store:
         """Return why any object may have had versions around a time that the recording lacks, or ""."""
         if _has_between(self._unlogged, time - SUSPICION_S, time + SUSPICION_S):
             return "objects change without a logged request: add the audit logs of all API servers"
+        since, until = self.settings.common_time
+        if not since <= time <= until:
+            return "the log of an API server does not cover this time"
         return self.settings.lack
 
     def is_disturbed(self, time: float) -> bool:

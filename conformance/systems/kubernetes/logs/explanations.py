@@ -109,6 +109,8 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     elif checker.context.audited.provider == GKE:
         lack = "GKE does not log when a request began"
     settings = Settings(disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom)
+    if sum(bool(clock.earliest) for clock in clocks.all) > 1:
+        settings = settings._replace(common_time=clocks.find_common_time())
     return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)
 
 

@@ -13,7 +13,8 @@ from kubeproof.conformance.run.details.check import FieldDifference
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import engine, search
-from kubeproof.impl.client.requests import DEPLOYMENTS, SERVICES, STATEFUL_SETS
+from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
+from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, SERVICES, STATEFUL_SETS, create, delete_by_name
 from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
 
@@ -149,6 +150,22 @@ def test_a_write_that_never_came_is_unknown(check):
     [write] = result.details.unexplained_writes
     assert result.verdict is Verdict.UNKNOWN
     assert (write.status, write.line, write.reference) == ("missing", line, "POST /api/v1/namespaces/shop/pods")
+
+
+def test_a_logged_job_has_the_defaults_that_its_template_lacks():
+    job = decode_body(create(JOBS.path("shop"), {"metadata": {}, "spec": {"template": build_template("tick", "app:1")}}))
+    assert (job["metadata"]["labels"], job["spec"]["backoffLimit"]) == ({"app": "tick"}, 6)
+
+
+def test_endpoints_go_with_their_service_without_an_event(check):
+    cluster = AuditedCluster()
+    for _ in range(2):
+        cluster.create(SERVICES, "web", selector={"app": "web"}, ports=[{"port": 80}])
+        cluster.run_for(20)
+        cluster.audit(delete_by_name(SERVICES.path("shop", "web")))
+        cluster.run_for(20)
+    deletions = select(cluster.events, "delete", "endpoints")
+    assert check([event for event in cluster.events if event not in deletions]).details.properties[ID] is Verdict.HOLDS
 
 
 def test_an_update_that_timed_out_may_have_been_stored(check):
