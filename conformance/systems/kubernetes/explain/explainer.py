@@ -171,7 +171,7 @@ class Explainer:
             cache.list_recent(call.resource, call.key, call.began)
         if not self._positions[call] and not store.has_start(call.key.namespace):
             cache.note_lack("the logs lack the objects from before their start")
-        return store.find_lack(call.began) or cache.lack
+        return store.find_lack(call.began, call.key.namespace) or cache.lack
 
     def _find_doubt(self, call: Call, nearest: Miss, searches: Sequence[Search]) -> str:
         """Return why an unexplained write in a complete recording proves no violation, or ""."""

@@ -62,7 +62,13 @@ def _examine(subject: Subject, watcher: Controller, store: Store, release: Relea
     start = end - PATIENCE_S
     cache = Cache(store, release, key.namespace, start, end, subject.digests)
     request = run_sync(subject, Attempt(cache, key, end, subject.variants[0], (), ()), frozenset()).extra
-    if request is None or cache.lack or store.find_lack(end) or store.is_disturbed(end) or any(cache.list_omissions()):
+    if (
+        request is None
+        or cache.lack
+        or store.find_lack(end, key.namespace)
+        or store.is_disturbed(end)
+        or any(cache.list_omissions())
+    ):
         return None
     earlier = run_sync(subject, Attempt(cache, key, start, subject.variants[0], (), ()), frozenset()).extra
     if earlier is None or earlier.path != request.path:

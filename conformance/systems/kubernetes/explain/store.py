@@ -43,6 +43,8 @@ PERIODS_S = (60, 2)
 """Indexes are narrowed to the objects of such periods, so that a query does not pay for those of other times."""
 SUSPICION_S = 300
 """For so long around a write that is missing, others may be missing without a trace."""
+MANY_UNLOGGED = 3
+"""So many missing writes suggest that a whole log is missing. Fewer affect only their namespaces."""
 SILENT_PODS = 3
 """If so many pods of a node get no status and none does, its kubelet may use an API server whose log is missing."""
 UNKNOWN = object()
@@ -74,8 +76,8 @@ class Store:
         self.has_conflicts = any(call.code == 409 for call in calls)
         self.unnamed = {(call.resource, call.key.namespace) for call in calls if call.code == 201 and not call.key.name}
         """The collections and namespaces in which an object was created under an unknown name."""
-        self._unlogged: list[float] = []
-        """The times of the versions that prove that requests are missing, such as those to another API server."""
+        self._unlogged: list[tuple[float, str]] = []
+        """The times and namespaces of the versions that prove that requests are missing."""
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {resource: {} for resource in before.resources}
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
@@ -135,7 +137,7 @@ class Store:
         for version in versions:
             began = version.began = max(began, version.began)
             if version.lack == NO_WRITE and resource not in SELF_WRITTEN:
-                self._unlogged.append(version.ended)
+                self._unlogged.append((version.ended, key.namespace))
             if version.value and not version.lack and _is_creation(version.call):
                 self.created.add(key.name if resource == NAMESPACES else str(version.value["metadata"].get("uid")))
         if isinstance(value := first.value, dict):
@@ -151,9 +153,11 @@ class Store:
                     latest[resource, key] = replace(past[-1], began=-inf)
         return Summary(latest, self.created, [*self._objects])
 
-    def find_lack(self, time: float) -> str:
-        """Return why any object may have had versions around a time that the recording lacks, or ""."""
-        if _has_between(self._unlogged, time - SUSPICION_S, time + SUSPICION_S):
+    def find_lack(self, time: float, namespace: str) -> str:
+        """Return why any object of a namespace may have had versions around a time that the recording lacks, or ""."""
+        first = bisect_left(self._unlogged, (time - SUSPICION_S, ""))
+        near = [where for when, where in self._unlogged[first : first + MANY_UNLOGGED] if when < time + SUSPICION_S]
+        if namespace in near or len(near) == MANY_UNLOGGED:
             return "objects change without a logged request: add the audit logs of all API servers"
         since, until = self.settings.common_time
         if not since <= time <= until:

@@ -236,7 +236,7 @@ def _shows_unlogged_write(old: Object, call: Call) -> bool:
     # In a journal, an update without a body stands for any request.
     if call.resource != PODS or (call.method == "PUT" and call.body is None):
         return False
-    if old["spec"].get("nodeName") != new["spec"].get("nodeName"):
+    if new["spec"].get("nodeName") and not old["spec"].get("nodeName"):
         return True
     return call.subresource != "status" and not _removes(call) and (phase(old), is_ready(old)) != (phase(new), is_ready(new))
 
