@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Placeholders, find_confidential
+
 
 class Status(StrEnum):
     """What became of a write."""
@@ -56,12 +58,30 @@ class Account:
     """How many syncs of the reference were run."""
 
     def note(self, finding: Finding) -> None:
-        """Count a write that is not explained."""
+        """Count a write that is not explained. Results get shared, so its confidential values are replaced."""
         self.counts[finding.controller, finding.status] += 1
-        self.findings.append(finding)
+        hidden = Placeholders()
+        differences = [
+            Difference(path, _conceal(path, logged, hidden), _conceal(path, reference, hidden))
+            for path, logged, reference in finding.differences
+        ]
+        self.findings.append(finding._replace(differences=tuple(differences)))
 
     def add(self, other: Account) -> None:
         """Add the account of other writes."""
         self.counts += other.counts
         self.findings += other.findings
         self.syncs += other.syncs
+
+
+def _conceal(path: tuple[str, ...], value: Any, hidden: Placeholders) -> Any:
+    if isinstance(value, dict):
+        return {name: _conceal((*path, name), field, hidden) for name, field in value.items()}
+    if isinstance(value, list):
+        return [_conceal(path, item, hidden) for item in value]
+    keys = [name for name in path if not name.startswith("[")]
+    if not keys or not isinstance(value, str):
+        return value
+    # The `value` of a JSON patch may be for any field.
+    is_confidential = keys[0] in DATA or keys[0] == "value" or find_confidential(keys)
+    return hidden.replace(value) if is_confidential else value

@@ -55,7 +55,7 @@ def run_sync(subject: Subject, attempt: Attempt, omitted: frozenset[Omission], h
     except (StopIteration, Failed):
         pass
     except MALFORMED as error:
-        cache.note_lack(f"the reference cannot read the logged objects ({type(error).__name__}: {str(error)[:60]})")
+        cache.note_lack(f"the reference cannot read the logged objects ({type(error).__name__})")
     # The syncs of one key do not overlap. So what began after a foreign write had ended belongs to a later one.
     return Sync([call for call in sent if not pending or call is attempt.calls[0] or call.began < pending[0].ended], extra)
 

@@ -99,6 +99,16 @@ def test_a_wrong_image_is_shown_with_its_line_and_diff(check, policy):
     assert '+ spec.containers[0].image: "app:1"' in "\n".join(format_check_result(result))
 
 
+def test_a_diff_hides_confidential_values(check):
+    events = record()
+    pod = select(events, "create", "pods")[-1]["requestObject"]
+    pod["spec"]["containers"][0] |= {"env": [{"name": "KEY", "value": "hunter2"}], "args": ["--key=hunter2"]}
+    pod["data"] = {"password": "hunter2"}
+    write = check(events).details.unexplained_writes[0]
+    assert ["<hidden" in difference.logged for difference in write.differences] == [True] * 3
+    assert "hunter2" not in repr(write)
+
+
 def test_an_unknown_release_proves_nothing(check):
     events = json.loads(record_text(1, 20).replace("/v1.36.", "/v1.99."))
     plant_image(events)
