@@ -85,6 +85,11 @@ def _list_used_nodes(_controller: Controller, view: View) -> Iterable[Hashable]:
     return sorted({node_of(value) for value in (*view.all(PODS), *view.all(ATTACHMENTS))} - {""})
 
 
+def _list_evictable_pods(_controller: Controller, view: View) -> Iterable[Hashable]:
+    """The release evicts a terminating pod again if an event queues it, but owes it nothing."""
+    return [key_of(pod) for pod in view.all(PODS) if not at(pod, "metadata", "deletionTimestamp")]
+
+
 KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
     "attachdetach-controller": _list_used_nodes,
     "disruption-controller": _list_object_and_pod_keys,
@@ -92,6 +97,7 @@ KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
     "job-controller": _list_object_and_pod_keys,
     "node-ipam-controller": lambda *_: ["ranges"],
     "persistent-volume-binder": _list_binder_keys,
+    "taint-eviction-controller": _list_evictable_pods,
     "tokens-controller": _list_token_keys,
 }
 """How to list the work queue keys of a controller, unless they are its periodic pass or the objects of its first watch."""

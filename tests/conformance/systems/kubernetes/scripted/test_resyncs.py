@@ -9,6 +9,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import Executio
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.client.controller import no_keys
 from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 
 RULE = resyncs.resync_changes_nothing
@@ -100,3 +101,11 @@ def test_a_gap_of_the_release_occurs_and_is_allowed(name, actor, monkeypatch):
 def test_the_fix_of_stale_claims_needs_no_gap(monkeypatch):
     monkeypatch.delitem(resyncs.RELEASED_GAPS, "statefulset-controller")
     assert find(SCRIPTS["stale-claim"]().fixed) == ""
+
+
+@pytest.mark.long
+def test_a_release_owes_a_terminating_pod_no_second_eviction():
+    script = SCRIPTS["outage"]()._replace(release=Release.V1_34)
+    steps = Execution(script, Execution(script)).steps
+    assert not any("resync_changes_nothing" in step.violated for step in steps)
+    assert any("resync_changes_nothing" in step.kept for step in steps)
