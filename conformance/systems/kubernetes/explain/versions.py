@@ -218,6 +218,8 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
             return []
         return [replace(version, lack=NO_BODY)]
     new = apply_call(old, call)
+    if is_deletion(call) and new == old and not find_revision(call) and not is_final(new):
+        return []  # A repeated deletion stores nothing.
     if call.subresource == "eviction":
         new = mark_evicted(new, call)
     new = new | {"metadata": new["metadata"] | {"resourceVersion": str(find_revision(call) or ANY_REVISION)}}

@@ -86,6 +86,15 @@ def test_a_namespace_is_finalized_without_rewording_its_conditions():
     assert explain("namespace-controller", calls).findings == []
 
 
+def test_a_repeated_deletion_of_a_collection_makes_no_version():
+    binding = next(call for call in record_script("ports") if call.subresource == "binding")
+    calls = [call for call in record_script("ports") if call.place <= binding.place]
+    key = binding.key._replace(name="")
+    deletion = replace(binding, sender="namespace-controller", method="DELETE", key=key, subresource="", body={}, response=None)
+    first, second = (replace(deletion, began=binding.ended + delay, ended=binding.ended + delay + 1) for delay in (5, 10))
+    assert Store([*calls, first, second], COMPLETE).list_versions(PODS, binding.key)[-1].call is first
+
+
 def test_a_journal_lacks_nothing():
     store = Store(record_script("preemption"), COMPLETE)
     versions = [version for key in store.list_keys(PODS) for version in store.list_versions(PODS, key)]
