@@ -121,8 +121,8 @@ class Behaviour(Enum):
     )
     ADOPTED_AS_CACHED = Row(
         Release.V1_34,
-        "A Deployment continues with the cached version of a ReplicaSet that it has adopted, so its next update conflicts.",
-        "pkg/controller/controller_ref_manager.go, ClaimReplicaSets",
+        "A controller continues with the cached version of an object that it has adopted, so its next update conflicts.",
+        "pkg/controller/controller_ref_manager.go",
     )
     CLAIMS_OF_REJECTED_PODS_OWNED = Row(
         Release.V1_34,

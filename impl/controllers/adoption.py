@@ -14,6 +14,7 @@ from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import Object, Resource, get, patch
 from kubeproof.impl.client.view import Key, View, by_controller, by_namespace, key_of
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
+from kubeproof.impl.release import Behaviour
 
 GONE, INVALID = 404, 422
 
@@ -68,6 +69,18 @@ def claim(
     if problems:
         raise Failed(problems[0])
     return claimed
+
+
+def claim_cached(
+    view: View, owner: Object, own: Resource, resource: Resource, matches: Callable[[Object, Object], bool] = selects
+) -> Generator[Request, Response, list[Object]]:
+    """Claim all candidates. The release returns an adopted object as it was cached, so an update of it conflicts."""
+    cached = candidates(view, resource, owner)
+    found = yield from claim(owner, own, resource, cached, matches)
+    if found == cached or not view.release.has(Behaviour.ADOPTED_AS_CACHED):
+        return found
+    claimed = set(map(key_of, found))
+    return [value for value in cached if key_of(value) in claimed]
 
 
 def _check_present(owner: Object, resource: Resource) -> Generator[Request, Response, None]:

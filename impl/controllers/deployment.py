@@ -20,7 +20,7 @@ from kubeproof.impl.client.controller import Change, Controller, Failed, Next, S
 from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, Object, replace
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.client.work_queue import Retries
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys
+from kubeproof.impl.controllers.adoption import claim_cached, claimer_keys
 from kubeproof.impl.controllers.deployment_revisions import (
     annotations_of,
     create_newest,
@@ -34,7 +34,6 @@ from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size
 from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
-from kubeproof.impl.release import Behaviour
 
 Resizing = Generator[Request, Response, Object]
 RETRIES = Retries(attempts=15)
@@ -45,11 +44,7 @@ def _reconcile(fixes: Fixes, hasher: TemplateHash, view: View, _memory: None, ke
     deployment = view.get(DEPLOYMENTS, key)
     if deployment is None:
         return None
-    cached = candidates(view, REPLICA_SETS, deployment)
-    found = yield from claim(deployment, DEPLOYMENTS, REPLICA_SETS, cached)
-    if view.release.has(Behaviour.ADOPTED_AS_CACHED) and found != cached:
-        claimed = set(map(key_of, found))
-        found = [replica_set for replica_set in cached if key_of(replica_set) in claimed]
+    found = yield from claim_cached(view, deployment, DEPLOYMENTS, REPLICA_SETS)
     if not is_deleted(deployment):
         deployment = yield from written(deployment, pause_or_resume(deployment, now))
     rollout = yield from update_newest(rollout_of(deployment, found), now)

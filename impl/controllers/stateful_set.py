@@ -31,7 +31,7 @@ from kubeproof.impl.client.requests import (
     replace,
 )
 from kubeproof.impl.client.view import Key, View, key_of
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
+from kubeproof.impl.controllers.adoption import claim_cached, claimer_keys, labels_of, selects
 from kubeproof.impl.controllers.batches import run_slowly
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
@@ -112,7 +112,7 @@ def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: No
     if stateful_set is None:
         return None
     history = yield from history_of(view, stateful_set, STATEFUL_SETS)
-    found = yield from claim(stateful_set, STATEFUL_SETS, PODS, candidates(view, PODS, stateful_set), _is_member)
+    found = yield from claim_cached(view, stateful_set, STATEFUL_SETS, PODS, _is_member)
     pods = {ordinal_of(pod): pod for pod in found}
     latest, collisions = yield from _find_latest(stateful_set, history, hashed)
     name = stateful_set["status"].get("currentRevision")
@@ -286,7 +286,8 @@ def _restore_identity(view: View, stateful_set: Object, ordinal: int, pod: Objec
     if not has_claims:
         yield from create_claims(view, stateful_set, ordinal)
     has_changed = yield from own_claims(view, stateful_set, ordinal, pod, is_surplus=False)
-    if labels_of(pod).get(NAME_LABEL) == pod["metadata"]["name"] and has_claims and not has_changed:
+    is_intact = labels_of(pod).get(NAME_LABEL) == pod["metadata"]["name"] and has_claims
+    if is_intact and not has_changed:
         return
     metadata = pod["metadata"] | {"labels": labels_of(pod) | _identity(stateful_set, ordinal)}
     changed = {
@@ -294,7 +295,11 @@ def _restore_identity(view: View, stateful_set: Object, ordinal: int, pod: Objec
         "metadata": metadata,
         "spec": pod["spec"] if has_claims else with_claims(pod["spec"], stateful_set, ordinal),
     }
-    yield from sent(replace(PODS.path(*key_of(pod)), changed))
+    response = yield replace(PODS.path(*key_of(pod)), changed)
+    # The update of a pod that was just adopted conflicts. Its retry finds nothing left to do.
+    is_harmless = response.code == 409 and is_intact and view.release.has(Behaviour.ADOPTED_AS_CACHED)
+    if response.code >= 400 and not is_harmless:
+        raise Failed(str(response.body.get("message", "")))
 
 
 def _identity(stateful_set: Object, ordinal: int) -> dict[str, str]:

@@ -63,6 +63,8 @@ class Cache(View):
         self._pending = pending
         self._got: dict[Hashable, Object | None] = {}
         self.read: dict[Hashable, dict[Key, Version]] = {}
+        self.time = self.until
+        """When the last write of the sync has ended. In a batch, that may be after the next one began."""
         self.writes = 0
         """How many writes the sync has sent."""
 
@@ -92,7 +94,7 @@ class Cache(View):
     def reread(self, resource: Resource, key: Key) -> Object | None:
         """Read an object in the middle of a sync. If the next write of it names a version, that is the one."""
         following = next((call for call in self._pending if call.key == key and call.resource == resource), None)
-        until = max([self.until, *[call.began for call in self._pending[:1]]])
+        until = max([self.time, *[call.began for call in self._pending[:1]]])
         if following and (base := following.base):
             for version in self.list_recent(resource, key, following.began):
                 if version.low <= base <= version.high and version.call is not following:

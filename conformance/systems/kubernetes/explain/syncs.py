@@ -78,6 +78,7 @@ def _write(subject: Subject, cache: Cache, request: Request, pending: list[Call]
             sent.append(call)
             while pending and _is_retry(sent[-1], pending[0]):
                 sent.append(pending.pop(0))
+            cache.time = max(cache.time, sent[-1].ended)
             return _respond(sent[-1], cache)
         if call.method == "PUT" and call.subresource == "status":
             break  # No write is concurrent with that of the status.
