@@ -92,6 +92,9 @@ def _reconcile(
     is_rolling = daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate"
     if is_rolling and stage in (Stage.MANAGE, Stage.UPDATE) and not any(changes):
         changes = replace_outdated(daemons, pick)
+    if len(changes.missing) > 1:
+        # Nodes come in the order of a map, which decides who gets a pod before a batch fails.
+        changes = changes._replace(missing=[*pick(changes.missing, len(changes.missing))])
     created, problem = yield from _apply(daemons, changes)
     if not problem and stage is not Stage.STATUS:
         try:

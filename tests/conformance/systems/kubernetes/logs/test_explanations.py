@@ -14,7 +14,17 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import engine, search
 from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
-from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, SERVICES, STATEFUL_SETS, create, delete_by_name
+from kubeproof.impl.client.requests import (
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    JOBS,
+    NODES,
+    RESOURCE_QUOTAS,
+    SERVICES,
+    STATEFUL_SETS,
+    create,
+    delete_by_name,
+)
 from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
 
@@ -176,6 +186,19 @@ def test_endpoints_go_with_their_service_without_an_event(check):
         cluster.run_for(20)
     deletions = select(cluster.events, "delete", "endpoints")
     assert check([event for event in cluster.events if event not in deletions]).details.properties[ID] is Verdict.HOLDS
+
+
+def test_a_daemon_set_may_reach_its_quota_on_any_node(check):
+    cluster = AuditedCluster()
+    for name in ("node-1", "node-2"):
+        cluster.audit(create(NODES.path(""), {"metadata": {"name": name}}))
+    cluster.create(RESOURCE_QUOTAS, "few", hard={"pods": "2"})
+    template = build_template("agent", "app:1")
+    template["spec"] |= {"nodeName": "", "tolerations": [{"operator": "Exists"}]}
+    cluster.create(DAEMON_SETS, "agent", selector={"matchLabels": {"app": "agent"}}, template=template)
+    # The node whose pod was rejected becomes the first by name.
+    counts = check(json.loads(json.dumps(cluster.events).replace("node-2", "a-node"))).details.writes["daemon-set-controller"]
+    assert counts.explained > counts.unexplained + counts.undecided == 0
 
 
 def test_an_update_that_timed_out_may_have_been_stored(check):
