@@ -18,6 +18,7 @@ import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from copy import deepcopy
+from itertools import product
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
@@ -107,7 +108,7 @@ class Mutator:
         self._random = random.Random(seed)
         self._versions: dict[str, list[int]] = defaultdict(list)
         for position, event in enumerate(events):
-            if get_uid(event):
+            if get_uid(event) and event["responseObject"]["kind"] != "Scale":
                 self._versions[get_uid(event)].append(position)
 
     def draw_batches(self, count: int) -> list[list[Mutation]]:
@@ -126,6 +127,8 @@ class Mutator:
     def _mutate(self, position: int) -> Mutation | None:
         if self._events[position]["verb"] == "delete":
             return self._redirect_deletion(position)
+        if self._events[position]["objectRef"].get("subresource") == "binding":
+            return self._redirect_binding(position)
         return self._alter_write(position)
 
     def _alter_write(self, position: int) -> Mutation | None:
@@ -139,6 +142,8 @@ class Mutator:
         sent = list_values(event["requestObject"])
         choices = [(field, value) for field, value in sent if (field, value) in changed]
         choices = [(field, value) for field, value in choices if not UNALTERED.search(format_field(field))]
+        if event["objectRef"].get("subresource") == "status":
+            choices = [(field, value) for field, value in choices if field[0] != "spec"]  # The API server ignores it.
         if not choices:
             return None
         field, value = self._random.choice(choices)
@@ -150,6 +155,17 @@ class Mutator:
                 break
             edits[later] = edited
         return Mutation(position, f"{format_field(field)}: {value} becomes {alter(value)}", edits)
+
+    def _redirect_binding(self, position: int) -> Mutation:
+        """Bind a pod to a node that does not exist. Its later versions agree, or the log would seem to lack a request."""
+        binding = self._events[position]["requestObject"]
+        node = binding["target"]["name"]
+        versions = self._versions.get(binding["metadata"]["uid"], [])
+        edits = {version: deepcopy(self._events[version]) for version in [position, *versions]}
+        alter_field(edits[position]["requestObject"], ("target", "name"), node)
+        for event, body in product(edits.values(), BODIES):
+            alter_field(event.get(body), ("spec", "nodeName"), node)
+        return Mutation(position, f"binds to {alter(node)} instead", edits)
 
     def _redirect_deletion(self, position: int) -> Mutation | None:
         """Delete another object of the collection, which a later response shows as not deleted."""
