@@ -4,8 +4,8 @@ Each scenario sends a few fixed requests to a fresh etcd on loopback, and report
 at the end, lists them.
 
 Most are recorded as a "case": one JSON line with the responses, whether the server panicked, and whether it serves again after
-a restart on the same data. `kubeproof check` compares a case with impl/store (docs/recorded-answers.md). Scenarios with watches
-or three members are recorded as a Run.
+a restart on the same data. `kubeproof check` compares a case with impl/store (docs/reference/recordings.md). Scenarios with
+watches or three members are recorded as a Run.
 """
 
 from __future__ import annotations

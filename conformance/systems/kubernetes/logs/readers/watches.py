@@ -47,7 +47,7 @@ END_OF_LIST = b'"k8s.io/initial-events-end"'
 
 
 class WatchLine(Fields, frozen=True):
-    """A line of a recording (docs/checking-kubernetes.md)."""
+    """A line of a recording (docs/reference/kubernetes-logs.md)."""
 
     kind: str
     stream: str = ""
