@@ -22,6 +22,7 @@ def what_never_changes(state: Structure) -> Structure:
 
 
 @pytest.mark.parametrize("name", catalogue.NAMES)
+@pytest.mark.long
 def test_every_specification_has_one_where_a_solver_finds_one(name: str) -> None:
     spec = catalogue.load(name)
     witness = next(iter(spec.witnesses.values()))

@@ -31,6 +31,7 @@ def test_every_action_can_happen(spec: Specification) -> None:
 
 
 @pytest.mark.parametrize(("spec", "name"), [(name, each) for name, spec in SPECS.items() for each in spec.witnesses])
+@pytest.mark.long
 def test_witness(spec: str, name: str) -> None:
     witness = SPECS[spec].witnesses[name]
     if witness.theorem:
@@ -85,6 +86,7 @@ def test_assumptions_name_what_guarantees_them() -> None:
 
 
 @every
+@pytest.mark.long
 def test_hints_are_up_to_date(spec: Specification) -> None:
     known = hints.load(spec.name)
     stale = [name for name, (print_, _) in known.proofs.items() if obligation(spec, name).fingerprint() != print_]
@@ -104,6 +106,7 @@ def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
 
 
 @pytest.mark.parametrize(("spec", "name"), [(name, each) for name, spec in SPECS.items() for each in spec.mutants])
+@pytest.mark.long
 def test_mutant(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
     finding = Breaker(SPECS)(Change(spec, name))

@@ -140,6 +140,7 @@ def test_a_log_of_a_bad_run(tmp_path: Path, log: Callable[[Lines], bytes]) -> No
 @pytest.mark.parametrize("log", LOGS.values(), ids=LOGS)
 @pytest.mark.parametrize("kept", [1, 2, 20, -10, -2])
 @pytest.mark.parametrize("end", [b"", b"\n"], ids=["joined", "alone"])
+@pytest.mark.long
 def test_half_an_event_is_invalid(tmp_path: Path, log: Callable[[Lines], bytes], good: Lines, kept: int, end: bytes) -> None:
     """The writer was killed and started again on the same file."""
     if end and kept == 1 and log in (text_between, docker_in_pieces, LOGS["cri in pieces"]):

@@ -110,6 +110,7 @@ def judge(read: Callable[[str], object], data: bytes, path: Path, count: int) ->
 
 @pytest.mark.parametrize("count", COUNTS)
 @pytest.mark.parametrize("source", RECORDINGS, ids=lambda path: path.name)
+@pytest.mark.long
 def test_recordings(source: Path, count: int, tmp_path: Path) -> None:
     if not source.exists():
         pytest.skip(MISSING)

@@ -89,6 +89,7 @@ def test_each_need_has_a_planted_fault():
 
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.__name__)
+@pytest.mark.long
 def test_a_planted_fault_is_found(check, fault):
     checked = check(fault, fault.row)
     assert (checked.verdict, checked.property) == ("violated", fault.row), checked.message

@@ -44,6 +44,7 @@ WAYS = pytest.mark.parametrize(
 
 
 @WAYS
+@pytest.mark.long
 def test_the_same_is_explored_however_it_is_brought_there(tmp_path: Path, how: dict[str, str]) -> None:
     with Child(edited(tmp_path, MENDED | how), 2) as child:
         exploration = Exploration(cluster(child, 2, proposals=1, restarts=1, heartbeats=1, messages=2), Limits())

@@ -172,6 +172,7 @@ def test_lines_without_an_end_are_not_read_for_ever() -> None:
         (OBSERVE, 'return raft.observe() | {"observed": 1}', "response to `observe`: object contains unknown field `observed`"),
     ],
 )
+@pytest.mark.long
 def test_wrong_answers(tmp_path: Path, text: str, instead: str, problem: str) -> None:
     assert problem in complaint(edited(tmp_path, {text: instead}))
 

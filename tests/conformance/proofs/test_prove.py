@@ -209,12 +209,14 @@ def test_explained() -> None:
     assert "source: Raft, figure 3; strength: true-state" in done.stdout
 
 
+@pytest.mark.long
 def test_wrong_calls() -> None:
     assert run("prove", "--mutants", "--property", "x").returncode == 3
     assert "no such specification" in run("spec", "nothing").stderr
 
 
 @pytest.mark.parametrize("name", catalogue.NAMES)
+@pytest.mark.long
 def test_described(name: str) -> None:
     spec = catalogue.load(name)
     page = "\n".join(describe_specification(spec))

@@ -196,6 +196,7 @@ NO_COMMA = 'always=(Property("exclusive", "No two clients hold the lock.", exclu
     ],
 )
 @pytest.mark.parametrize("threads", [1, 2])
+@pytest.mark.long
 def test_a_mistake_is_named_with_its_place(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, old: str, new: str, problem: str, threads: int
 ) -> None:

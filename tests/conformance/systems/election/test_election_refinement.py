@@ -138,6 +138,7 @@ def test_a_release_before_the_end_of_the_context_is_all_that_is_refused(name: st
 
 
 @pytest.mark.parametrize("name", TIMING)
+@pytest.mark.long
 def test_of_a_lease_that_is_too_short_nothing_is_promised(name: str) -> None:
     with pytest.raises(InvalidInput, match="timing"):
         refine(ELECTION, *taken(name))
@@ -366,6 +367,7 @@ NOTHING = Event("process_resume")
 
 
 @pytest.mark.parametrize(("scenario", "where", "change", "shows"), CHANGES.values(), ids=list(CHANGES))
+@pytest.mark.long
 def test_a_planted_change_is_shown_by_its_symbols_only(
     scenario: str, where: Callable[[Candidate], bool], change: Callable[[Candidate], Candidate], shows: Set[Symbol]
 ) -> None:

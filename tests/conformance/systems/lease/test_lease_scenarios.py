@@ -27,6 +27,7 @@ def test_scenarios_name_bugs_that_there_are() -> None:
 
 
 @pytest.mark.parametrize("name", WITH_BUGS)
+@pytest.mark.long
 def test_a_bug_breaks_its_property(name: str) -> None:
     scenario = load(name)
     broken, way = shortest(scenario.model(), Limits())
@@ -44,6 +45,7 @@ def test_a_bug_breaks_its_property(name: str) -> None:
         ("lease-lock-no-fencing", ["lock", "work_write", "work_write"]),
     ],
 )
+@pytest.mark.long
 def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> None:
     """The last of these events, in this order; others may come between."""
     way = iter([action.name for action, _ in shortest(load(name).model(), Limits())[1]])

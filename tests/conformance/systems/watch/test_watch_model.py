@@ -55,6 +55,7 @@ def test_states_are_whole_servers() -> None:
         assert Server.restore(OPTIONS, state.server, NOW_MS).export(NOW_MS) == state.server
 
 
+@pytest.mark.long
 def test_whoever_crashes_has_no_stream_left_and_says_so() -> None:
     crashes = [(before, step) for _, before, cause, step in steps() if isinstance(cause, Event) and cause.name == CRASH.name]
     assert len(crashes) > 100

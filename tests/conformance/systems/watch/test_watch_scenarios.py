@@ -39,6 +39,7 @@ def test_every_bug_of_watches_has_a_scenario() -> None:
         ("watch-future-progress", ["open_stream", "notify_progress", "send"]),
     ],
 )
+@pytest.mark.long
 def test_a_bug_comes_about_as_it_was_reported(name: str, story: list[str]) -> None:
     result = explore(name, (), Limits())
     assert result.details["as_expected"], result.message

@@ -128,6 +128,7 @@ def test_damaged_logs(tmp_path, adopted, pack, text, expected):
     ],
     ids=["gzip", "error before that of gzip", "export", "text after an export", "error before that text"],
 )
+@pytest.mark.long
 def test_damaged_ends(tmp_path, adopted, data, expected):
     assert expected in check_both_ways(save(tmp_path, data)).message
     assert adopted

@@ -324,6 +324,7 @@ def test_an_operator_changes_the_claim_templates_of_its_custom_object(change):
 
 
 @pytest.mark.parametrize("seed", sample(range(40), range(4)))
+@pytest.mark.long
 def test_reductions_change_no_finding_of_a_change(tmp_path, seed):
     random = Random(seed)
     thing, use, _ = REQUIRED[random.choice([*REQUIRED])]

@@ -35,6 +35,7 @@ def hook(name, phase, deletion=None):
         (hook(ARGO, "SyncFail"), False),
     ],
 )
+@pytest.mark.long
 def test_a_pod_that_stays_blocks_a_budget_that_needs_a_scale(value, stays):
     assert check([*WEB, value, b.budget("web", maxUnavailable=1)], "drain") == ({"drain_ends"} if stays else set())
 

@@ -250,6 +250,7 @@ def test_an_operator_may_catch_everything():
         (waiting, {}, "expected a pass of at most 199 requests"),
     ],
 )
+@pytest.mark.long
 def test_mistakes_are_errors(reconcile, arguments, problem):
     with pytest.raises(InvalidInput, match=problem) as error:
         explored(reconcile, **{"always": [one_pod], "pauses": 0, **arguments})

@@ -81,6 +81,7 @@ def with_an_unknown_master(lines: Lines) -> Lines:
         (with_an_unknown_master, Verdict.INVALID, "master: expected 0 to 2, got 3"),
     ],
 )
+@pytest.mark.long
 def test_a_damaged_run_is_not_made_again(
     damage: Callable[[Lines], Lines], verdict: Verdict, message: str, run: Path, tmp_path: Path
 ) -> None:

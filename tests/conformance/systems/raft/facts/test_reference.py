@@ -51,6 +51,7 @@ def test_sound_runs_hold(seed: int) -> None:
 
 
 @pytest.mark.parametrize("name", SAFETY)
+@pytest.mark.long
 def test_a_documented_bug_is_found_and_its_control_holds(name: str) -> None:
     bug = SAFETY[name]
     for is_on in (False, True):

@@ -39,6 +39,7 @@ def test_given_files_are_run() -> None:
 
 
 @pytest.mark.parametrize("path", FILES, ids=name)
+@pytest.mark.long
 def test_one_digit_of_the_expected_output_decides(path: Path, tmp_path: Path) -> None:
     """A program that finds every file right must not pass."""
     source = random.Random(path.name)

@@ -795,6 +795,7 @@ def case_name(case: Case) -> str:
 
 
 @pytest.mark.parametrize("case", CASES, ids=case_name)
+@pytest.mark.long
 def test_it_is_rejected_where_it_shows(case: Case, tmp_path: Path) -> None:
     lines = deepcopy(case.base())
     number = case.edit(lines)

@@ -74,6 +74,7 @@ CLOCKS: dict[str, Callable[[int], Callable[[float], Any]]] = {
 
 @pytest.mark.parametrize("clock", CLOCKS.values(), ids=CLOCKS)
 @pytest.mark.parametrize("name", [*GOOD, *BAD])
+@pytest.mark.long
 def test_the_files_of_all_nodes_are_judged_as_their_common_trace(tmp_path: Path, name: str, clock: Any) -> None:
     expected = alone(tmp_path, trace(name))
     assert expected.verdict is (Verdict.HOLDS if name in GOOD else Verdict.VIOLATED)

@@ -22,6 +22,7 @@ LOSSES = {
 
 @pytest.mark.parametrize("event", ["node_loss", "zone_loss"])
 @pytest.mark.parametrize("name", LOSSES)
+@pytest.mark.long
 def test_a_loss_is_a_note_and_never_holds(name, event, tmp_path):
     objects, broken = LOSSES[name]
     [result] = explored(tmp_path, objects, "--event", event)
