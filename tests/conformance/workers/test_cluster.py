@@ -105,7 +105,7 @@ def kill_one(exploration):
 
 def is_worker(process):
     try:
-        return open(f"/proc/{process}/cmdline", "rb").read().startswith(b"ray::_Keeping")
+        return open(f"/proc/{process}/cmdline", "rb").read().startswith(b"ray::_MemberActor")
     except OSError:
         return False
 
