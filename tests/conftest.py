@@ -8,6 +8,7 @@ import signal
 import pytest
 from hypothesis import HealthCheck, settings
 
+from kubeproof.conformance.run.limits import Limits
 from tests import internal_errors
 
 # The machine may be busy, so the time of an example says nothing about it.
@@ -51,11 +52,18 @@ def _reset_signals() -> None:
         signal.signal(signal.SIGHUP, lambda *_: None)
 
 
+@pytest.fixture(scope="session", autouse=True)
+def lift_default_memory_limit():
+    """The default limit of `manifests` counts the whole process, and a worker of pytest keeps the memory of earlier tests."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("kubeproof.conformance.systems.kubernetes.manifests.effort.MEMORY", Limits())
+        yield
+
+
 @pytest.fixture(scope="session")
 def compiled_search() -> None:
     """Compile the search, for tests that compare what programs print: the first to compile it says so."""
     from kubeproof.conformance.explore.compiled.compiling import force_machine_code
-    from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.scenarios.explore import explore
 
     with force_machine_code():
