@@ -1,6 +1,6 @@
 """No alarm without a fault: a thousand clusters of every size, option and environment, each checked, each recovering.
 
-The known holes of the original are kept out as `varied_plan` and `varied_settings` say.
+The known holes of the original are kept out as `draw_plan` and `draw_settings` say.
 """
 
 from __future__ import annotations
