@@ -27,15 +27,21 @@ Allocate = Callable[[Object], Object]
 """Returns the hints of a ready pod under `topology-mode: Auto`. The release breaks their ties by the order of a map."""
 
 
-def endpoint_slices(options: Options, pick: Pick = first, allocate: Allocate = lambda _pod: {}) -> Controller:
-    """The controller for services that select pods. `pick` decides in which order new endpoints fill the slices."""
+def endpoint_slices(
+    options: Options, pick: Pick = first, allocate: Allocate = lambda _pod: {}, pick_slices: Pick = first
+) -> Controller:
+    """Return the controller for services that select pods.
+
+    `pick` decides in which order new endpoints fill the slices, and `pick_slices` which slices are filled or reused.
+    """
     watches = (
         Watched(SERVICES),
         Watched(PODS, services.services_of_pod),
         Watched(ENDPOINT_SLICES, _service_of_slice),
         Watched(NODES, no_keys),
     )
-    return Controller("endpointslice-controller", watches, partial(_reconcile, options.max_endpoints_per_slice, pick, allocate))
+    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, allocate)
+    return Controller("endpointslice-controller", watches, reconcile)
 
 
 def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
@@ -47,7 +53,7 @@ def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
 
 
 def _reconcile(
-    limit: int, pick: Pick, allocate: Allocate, view: View, known: frozenset[Key] | None, key: Key, _now: float
+    limit: int, pick: Pick, pick_slices: Pick, allocate: Allocate, view: View, known: frozenset[Key] | None, key: Key, _now: float
 ) -> Step:
     """`known` are the slices that the service had in the last step."""
     service = view.get(SERVICES, key)
@@ -72,8 +78,8 @@ def _reconcile(
         return Next(known)
     families = service["spec"].get("ipFamilies") or ["IPv4"]
     for family in families:
-        old = [each for each in own if each["addressType"] == family]
-        yield from _write(view, service, _group(view, service, pods, family, allocate), old, family, limit)
+        old = [each for each in pick_slices(own, len(own)) if each["addressType"] == family]
+        yield from _write(view, service, _group(view, service, pods, family, allocate), old, family, limit, pick_slices)
     other = [each for each in own if each["addressType"] not in families]
     yield from written(planned(other, (), {}, limit, {}), key.namespace)
     return Next(names, has_failed=not is_complete)  # pods of unknown nodes are omitted, and tried again
@@ -90,7 +96,7 @@ def _group(view: View, service: Object, pods: list[Object], family: str, allocat
     return groups.values()
 
 
-def _write(view: View, service: Object, groups: Iterable[Group], old: list[Object], family: str, limit: int) -> Step:
+def _write(view: View, service: Object, groups: Iterable[Group], old: list[Object], family: str, limit: int, pick: Pick) -> Step:
     """Bring the slices of a family of addresses up to date."""
     empty, uid = _empty(service, family), service["metadata"]["uid"]
     owned = [each for each in old if any(owner["uid"] == uid for owner in each["metadata"].get("ownerReferences") or ())]
@@ -105,7 +111,7 @@ def _write(view: View, service: Object, groups: Iterable[Group], old: list[Objec
         plan.new.append(empty)  # without endpoints, one slice without ports is left
     if is_deleted(service):
         plan.new.clear()
-    yield from written(plan, service["metadata"]["namespace"])
+    yield from written(plan, service["metadata"]["namespace"], pick)
     return None
 
 

@@ -15,6 +15,7 @@ from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, SERVICES,
 from kubeproof.impl.client.view import Key, View, by_label, key_of
 from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, Plan, ports_key, written
+from kubeproof.impl.controllers.ties import Pick, first
 
 NAME = "endpointslicemirroring-controller.k8s.io"
 SKIP = "endpointslice.kubernetes.io/skip-mirror"
@@ -31,7 +32,7 @@ def _mirrored(_view: View, change: Change) -> Iterable[Key]:
     return (Key(key_of(change.value).namespace, labels[SERVICE_NAME]),) if labels.get(MANAGED_BY) == NAME else ()
 
 
-def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
+def reconcile(view: View, _memory: None, key: Key, _now: float, pick: Pick = first) -> Work:
     """Bring the copies of Endpoints up to date, or delete them if there is nothing to copy any more."""
     endpoints, service = view.get(ENDPOINTS, key), view.get(SERVICES, key)
     slices = view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))
@@ -49,7 +50,7 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
         empty = _empty(endpoints, family)
         old = [each for each in own if each["addressType"] == family]
         plan = _plan(old, groups.values(), empty)
-        yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace)
+        yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace, pick)
 
 
 def _plan(old: list[Object], groups: Iterable[Group], empty: Object) -> Plan:

@@ -10,6 +10,7 @@ from kubeproof.impl.client.controller import Work, sent_unless_gone
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, Object, delete_by_name, replace
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.namespaces import created
+from kubeproof.impl.controllers.ties import Pick, first
 
 SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
 PortsKey = tuple[Hashable, ...]
@@ -100,10 +101,12 @@ def _may_become(old: Object, new: Object) -> bool:
     return old["addressType"] == new["addressType"] and (owner["kind"] != "Service" or owner["uid"] in uids)
 
 
-def written(plan: Plan, namespace: str) -> Work:
-    """Write the slices of a plan. One that is to go becomes a new one if that is possible."""
-    new, changed, surplus = [*plan.new], [*plan.changed], [*plan.surplus]
-    for each in plan.surplus:
+def written(plan: Plan, namespace: str, pick: Pick = first) -> Work:
+    """Write the slices of a plan. One that is to go becomes a new one if that is possible, in the order of `pick`."""
+    new = [*pick(plan.new, len(plan.new))]
+    changed = [*plan.changed]
+    surplus = [*plan.surplus]
+    for each in pick(plan.surplus, len(plan.surplus)):
         match = next((other for other in new if _may_become(each, other)), None)
         if match:
             new.remove(match)

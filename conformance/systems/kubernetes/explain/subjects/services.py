@@ -14,11 +14,11 @@ from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, Object
 from kubeproof.impl.client.view import Key, by_label
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
-from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
+from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
-from kubeproof.impl.controllers.slices import SERVICE_NAME
+from kubeproof.impl.controllers.slices import SERVICE_NAME, ports_key
 
 
 def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequence[Object]:
@@ -33,6 +33,21 @@ def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequen
     return sorted(pods, key=lambda pod: ranks.get(pod["metadata"]["name"], len(ranks)))[:count]
 
 
+def _pick_updated(attempt: Attempt, slices: Sequence[Object], count: int) -> Sequence[Object]:
+    """Order slices as they are updated. A new one has no name yet, so its ports tell which update it becomes."""
+    updates = [call.body for call in attempt.calls if call.method == "PUT" and call.body]
+
+    def is_update_of(value: Object, update: Object) -> bool:
+        if name := value["metadata"].get("name"):
+            return bool(name == update["metadata"]["name"])
+        return value["addressType"] == update["addressType"] and ports_key(value["ports"]) == ports_key(update.get("ports"))
+
+    def rank(value: Object) -> int:
+        return next((index for index, update in enumerate(updates) if is_update_of(value, update)), len(updates))
+
+    return sorted(slices, key=rank)[:count]
+
+
 def _read_hints(attempt: Attempt, pod: Object) -> Object:
     """Return the hints that a pod has in the next write which lists it, or else in the cache."""
     cached = attempt.view.select(ENDPOINT_SLICES, by_label, (attempt.key.namespace, SERVICE_NAME, attempt.key.name))
@@ -44,7 +59,16 @@ def _read_hints(attempt: Attempt, pod: Object) -> Object:
 
 
 def _start_slices(attempt: Attempt) -> Steps:
-    return attempt.reconcile(endpoint_slices(DEFAULT, partial(_pick_listed, attempt), partial(_read_hints, attempt)))
+    controller = endpoint_slices(
+        DEFAULT, partial(_pick_listed, attempt), partial(_read_hints, attempt), partial(_pick_updated, attempt)
+    )
+    return attempt.reconcile(controller)
+
+
+def _start_mirroring(attempt: Attempt) -> Steps:
+    return attempt.reconcile(
+        ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(reconcile, pick=partial(_pick_updated, attempt)))
+    )
 
 
 def _find_service_keys(call: Call, store: Store) -> Iterator[Key]:
@@ -84,7 +108,7 @@ OF_SERVICES = (
     ),
     Subject(
         ENDPOINT_SLICE_MIRRORING.name,
-        lambda attempt: attempt.reconcile(ENDPOINT_SLICE_MIRRORING),
+        _start_mirroring,
         _find_service_keys,
         watcher=ENDPOINT_SLICE_MIRRORING,
     ),

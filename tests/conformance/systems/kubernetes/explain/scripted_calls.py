@@ -34,7 +34,11 @@ class _Journaled(Execution):
 @cache
 def record_script(name, release=Release.V1_34):
     """Return the calls of a script without faults. They are shared, so they must not be changed."""
-    script = SCRIPTS[name]()._replace(rules=(), hazards=(), release=release)
+    return record_calls(SCRIPTS[name](), release)
+
+
+def record_calls(script, release=Release.V1_34):
+    script = script._replace(rules=(), hazards=(), release=release)
     journal = []
     _Journaled(journal, script, _Journaled(journal, script))
     return list_calls(journal, release)

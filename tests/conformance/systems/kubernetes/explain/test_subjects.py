@@ -2,6 +2,7 @@
 
 from copy import deepcopy
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -10,12 +11,16 @@ from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writ
 from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
-from kubeproof.impl.client.requests import PODS
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, report
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, patch
+from kubeproof.impl.client.requests import ENDPOINTS, PODS, SERVICES
 from kubeproof.impl.cloud import Cloud, cloud_controllers
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers import Options, all_controllers
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
+from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.release import SUPPORTED
-from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_script
+from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_calls, record_script
 
 SCRIPTS = {
     "attachdetach-controller": "disks stranded-disks",
@@ -137,3 +142,37 @@ def test_all_scripts_of_a_controller_are_explained(controller, release):
         account = explain(controller, record_script(script, release))
         assert account.counts[controller, Status.EXPLAINED], script
         assert account.findings == [], script
+
+
+@pytest.mark.parametrize("is_reversed", [False, True])
+def test_any_surplus_slice_may_be_reused(is_reversed):
+    def pick(slices, count):
+        return sorted(slices, key=lambda value: str(value["ports"]), reverse=is_reversed)[:count]
+
+    def list_subsets(*ports):
+        return [{"addresses": [{"ip": "10.1.0.1"}], "ports": [{"port": port}]} for port in ports]
+
+    labels = {"app": "web"}
+    setup = [ACCOUNT, node("a")]
+    for name, port in ("p", 1), ("q", 2):
+        container = {"name": "web", "image": "web", "ports": [{"name": "http", "containerPort": port}]}
+        setup.append(pod(name, labels, nodeName="a", containers=[container]))
+        setup += [patch(PODS, name, status={"podIP": f"10.0.0.{port}"}), report(name)]
+    actions = [
+        create(SERVICES, "web", spec={"selector": labels, "ports": [{"port": 80, "targetPort": "http"}]}),
+        create(SERVICES, "manual", spec={"ports": [{"port": 80}]}),
+        create(ENDPOINTS, "manual", subsets=list_subsets(1, 2)),
+        Wait(600),  # Otherwise a cache that lacks one slice would explain any choice.
+        Converge(1),
+        patch(SERVICES, "web", spec={"ports": [{"port": 80, "targetPort": 3}]}),
+        patch(ENDPOINTS, "manual", subsets=list_subsets(3)),
+        Converge(1),
+    ]
+    controllers = [
+        endpoint_slices(Options(), pick_slices=pick),
+        ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(reconcile, pick=pick)),
+    ]
+    calls = record_calls(Script((), setup, actions, controllers))
+    for controller in controllers:
+        assert [call.method for call in calls if call.sender == controller.name] == ["POST", "POST", "PUT", "DELETE"]
+        assert explain(controller.name, calls).findings == []
