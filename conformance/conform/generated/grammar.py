@@ -18,6 +18,7 @@ The grammar need not exclude every invalid object, since the API server checks e
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -31,6 +32,9 @@ from kubeproof.impl.apiserver.strategy import Object
 FOLDER = Path(__file__).with_name("families")
 SECOND_ITEM_PERCENT = 20
 REMOVAL_PERCENT = 30
+
+Builder = Callable[[st.DrawFn], Any]
+"""Builds a value from its choices. A strategy for each of its constants and mappings would cost more than the choices do."""
 
 
 class Tagged(NamedTuple):
@@ -88,7 +92,7 @@ def load_families() -> dict[str, Family]:
 @cache
 def build_strategy(family: str, part: str) -> st.SearchStrategy[Any]:
     """Return the strategy that draws a part of a family."""
-    return _compile(load_families()[family].parts[part], family)
+    return _make_strategy(_compile(load_families()[family].parts[part], family))
 
 
 def merge_fields(*values: Object) -> Object:
@@ -103,43 +107,44 @@ def merge_fields(*values: Object) -> Object:
     return merged
 
 
-def _compile(value: Any, family: str) -> st.SearchStrategy[Any]:
+def _compile(value: Any, family: str) -> Builder:
     match value:
         case Tagged("use", name):
-            return build_strategy(family, name)
+            return _draw_from(build_strategy(family, name))
         case Tagged("one", alternatives) if _is_constant(alternatives):
-            return st.sampled_from(alternatives)
+            return _draw_from(st.sampled_from(alternatives))
         case Tagged("one", alternatives):
             return _choose([_compile(alternative, family) for alternative in alternatives])
         case Tagged("some", item):
             return _sometimes(_compile([item], family), _compile([item, item], family), SECOND_ITEM_PERCENT)
         case Tagged("name", length):
-            return st.just("web-".ljust(int(length), "x"))
+            return lambda _: "web-".ljust(int(length), "x")
         case Tagged("change", name):
             changes = []
             for key, child in load_families()[family].parts[name].items():
                 field, _ = split_key(key)
-                changes.append(_sometimes(_compile({field: child}, family), st.just({field: None}), REMOVAL_PERCENT))
+                changes.append(_sometimes(_compile({field: child}, family), _compile({field: None}, family), REMOVAL_PERCENT))
             return _choose(changes)
         case Tagged(tag, _):
             raise ValueError(f"the family {family} has the unknown tag !{tag}")
         case _ if _is_constant(value):
-            return st.just(value)
+            return lambda _: value
         case list():
-            return st.tuples(*[_compile(item, family) for item in value]).map(list)
+            items = [_compile(item, family) for item in value]
+            return lambda draw: [build(draw) for build in items]
         case _:
             fields = [_compile_field(key, child, family) for key, child in value.items()]
-            return st.tuples(*fields).map(lambda drawn: merge_fields(*drawn))
+            return lambda draw: merge_fields(*[build(draw) for build in fields])
 
 
-def _compile_field(key: str, value: Any, family: str) -> st.SearchStrategy[Object]:
-    if _is_constant({key: value}):
-        return st.just({key: value})
+def _compile_field(key: str, value: Any, family: str) -> Builder:
     name, percent = split_key(key)
-    present = _compile(value, family)
-    if not name.startswith("+"):
-        present = present.map(lambda drawn: {name: drawn})
-    return present if percent == 100 else _sometimes(st.just({}), present, percent)
+    build_value = _compile(value, family)
+
+    def build_field(draw: st.DrawFn) -> Any:
+        return build_value(draw) if name.startswith("+") else {name: build_value(draw)}
+
+    return build_field if percent == 100 else _sometimes(lambda _: {}, build_field, percent)
 
 
 def split_key(key: str) -> tuple[str, int]:
@@ -156,12 +161,21 @@ def _is_constant(value: Any) -> bool:
     return not isinstance(value, Tagged)
 
 
-def _choose(alternatives: list[st.SearchStrategy[Any]]) -> st.SearchStrategy[Any]:
-    """Draw from one of the strategies. `one_of` would ignore the repetitions, which are the weights."""
-    for alternative in alternatives:
-        alternative.validate()  # Otherwise each worker would do that again, at its first draw.
-    return st.integers(0, len(alternatives) - 1).flatmap(alternatives.__getitem__)
+@st.composite
+def _make_strategy(draw: st.DrawFn, build: Builder) -> Any:
+    return build(draw)
 
 
-def _sometimes(simple: st.SearchStrategy[Any], other: st.SearchStrategy[Any], percent: int) -> st.SearchStrategy[Any]:
+def _draw_from(strategy: st.SearchStrategy[Any]) -> Builder:
+    strategy.validate()  # Otherwise each worker would do that again, at its first draw.
+    return lambda draw: draw(strategy)
+
+
+def _choose(alternatives: list[Builder]) -> Builder:
+    """Build one of the alternatives, whose repetitions are their weights. As a strategy, the choice shrinks as a whole."""
+    draw_index = _draw_from(st.integers(0, len(alternatives) - 1))
+    return _draw_from(_make_strategy(lambda draw: alternatives[draw_index(draw)](draw)))
+
+
+def _sometimes(simple: Builder, other: Builder, percent: int) -> Builder:
     return _choose([simple] * (100 - percent) + [other] * percent)
