@@ -76,6 +76,7 @@ class Discovery:
         self._groups: dict[str, dict[str, list[Kind]]] = {}
         for kind in sorted(kinds, key=lambda kind: (rank.get(kind.group, len(rank)), _age(kind.version), kind.plural)):
             self._groups.setdefault(kind.group, {}).setdefault(kind.version, []).append(kind)
+        self._described: dict[tuple[str, str], list[Object]] = {}
         self._openapi = openapi.Documents(self._groups, release)
 
     def answer(self, request: Request) -> Response | None:
@@ -129,9 +130,10 @@ class Discovery:
         return {"name": group, "versions": versions, "preferredVersion": versions[0]}
 
     def _resources(self, group: str, version: str) -> Object:
-        resources = [each for kind in self._groups[group][version] for each in _described(kind)]
+        if (group, version) not in self._described:
+            self._described[group, version] = [each for kind in self._groups[group][version] for each in _described(kind)]
         names = {"apiVersion": "v1", "groupVersion": f"{group}/{version}"} if group else {"groupVersion": version}
-        return {"kind": "APIResourceList", **names, "resources": resources}
+        return {"kind": "APIResourceList", **names, "resources": self._described[group, version]}
 
     def _aggregated(self, groups: Iterable[str]) -> Object:
         items = []

@@ -22,7 +22,7 @@ INTEGERS = {"bool": 64, "int32": 32, "int64": 64}
 """Types that are varints, and the bits that count."""
 EPOCH = datetime(1970, 1, 1)
 REMEMBERED_SIZES = range(100, 10_000)
-"""Elements of so many bytes are read only once: a client sends the same containers and managedFields with each update."""
+"""Structs of so many bytes are read only once: a client sends the same containers and managedFields with each update."""
 
 
 def parse_protobuf(body: bytes, api_version: str, kind: str) -> Any:
@@ -35,7 +35,7 @@ def parse_protobuf(body: bytes, api_version: str, kind: str) -> Any:
     type_ = type_of(api_version, kind)
     if type_ is None:
         raise ValueError(f'no kind "{kind}" is registered for version "{api_version}"')
-    return {"apiVersion": api_version, "kind": kind} | _read(as_data(envelope.get(2, b"")), _numbers(type_), {})
+    return {"apiVersion": api_version, "kind": kind} | _value(envelope.get(2, b""), type_)
 
 
 def _text(value: int | bytes) -> str:
@@ -67,8 +67,8 @@ def _read(data: bytes, numbers: Mapping[int, Any], found: dict[str, Any]) -> dic
             continue
         if not isinstance(field, Field):
             _read(as_data(value), field, found)
-        elif field.type.is_struct:
-            _read(as_data(value), _numbers(field.type), found.setdefault(field.name, {}))
+        elif field.name in found and field.type.is_struct:
+            _read(as_data(value), _numbers(field.type), found[field.name])
         elif field.type.element is None or field.type.is_message:
             found[field.name] = _value(value, field.type)
         elif field.type.is_map:
@@ -106,7 +106,7 @@ def _value(value: int | bytes, type_: Type) -> Any:
     return SCALARS[type_.name](as_data(value))
 
 
-@lru_cache(maxsize=256)
+@lru_cache(maxsize=1024)
 def _pickled(data: bytes, type_: Type) -> bytes:
     """A struct in a form of which a copy is made several times as fast as it is read."""
     return pickle.dumps(_read(data, _numbers(type_), {}))
