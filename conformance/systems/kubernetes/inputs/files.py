@@ -92,6 +92,21 @@ def read_manifests(paths: Iterable[Readable], limits: Limits, *, is_recursive: b
             raise InvalidInput(str(path), None, f"expected {EXPECTED}, got an empty file")
 
 
+def list_mappings(value: Any, *names: str) -> list[Object]:
+    """Return the elements of a list that nothing has validated. One that is no mapping counts as empty."""
+    return [*map(get_mapping, _get_list(value, *names))]
+
+
+def list_texts(value: Any, *names: str) -> list[str]:
+    """Return the elements of a list that nothing has validated, as texts."""
+    return [*map(str, _get_list(value, *names))]
+
+
+def _get_list(value: Any, *names: str) -> list[Any]:
+    found = get_mapping(value, *names[:-1]).get(names[-1])
+    return found if isinstance(found, list) else []
+
+
 def get_mapping(value: Any, *keys: str) -> dict[str, Any]:
     """Return the mapping at a path of a value that nothing has validated, or an empty one."""
     for key in keys:

@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.changing import derive_change, describe_change
 from kubeproof.conformance.systems.kubernetes.manifests.fields.accounting import find_gaps
+from kubeproof.conformance.systems.kubernetes.manifests.fields.gateways import find_unserved_routes
 from kubeproof.conformance.systems.kubernetes.manifests.fields.names import find_near_misses
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import find_rejections
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import find_dead_ends
@@ -57,7 +58,7 @@ def review(
     if resolution.assumed:
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
     gaps = [*resolution.gaps, *find_rejections(new, deployer, decoder), *find_gaps(new, deployer)]
-    gaps += [*find_dead_ends(new), *find_near_misses(new)]
+    gaps += [*find_dead_ends(new), *find_unserved_routes(new), *find_near_misses(new)]
     if old and old is not new:
         gaps += find_withdrawals(old, new)
     return Review(

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
@@ -36,7 +36,8 @@ SCALERS = ("HorizontalPodAutoscaler", "ScaledObject")
 SELECTING = ("PodDisruptionBudget", "Service", "NetworkPolicy")
 BINDINGS = ("RoleBinding", "ClusterRoleBinding")
 ROUTES = ("Ingress", "HTTPRoute")
-LENT = frozenset((*GLOBAL, *NAMED, *LIMITS, *SCALERS, *SELECTING, *BINDINGS, *ROUTES))
+ROUTING = ("Gateway", "ReferenceGrant", "DestinationRule")
+LENT = frozenset((*ROUTING, *GLOBAL, *NAMED, *LIMITS, *SCALERS, *SELECTING, *BINDINGS, *ROUTES))
 
 
 def share_objects(applications: Sequence[Application]) -> list[Application]:
@@ -85,7 +86,24 @@ def _find_neighbours(application: Application, offered: dict[str, dict[Ref, Mani
     for service in [ref for ref in reached if ref.kind == "Service"]:
         routes = {ref: manifest for ref, manifest in offered[service.namespace].items() if ref.kind in ROUTES}
         reached |= {ref: route for ref, route in routes.items() if f'"{service.name}"' in route.origin.text}
+    for route_ref, route in (own | reached).items():
+        if users and route_ref.kind.endswith(("Route", "VirtualService")):
+            for objects in offered.values():
+                reached |= {ref: manifest for ref, manifest in objects.items() if _governs(manifest, route_ref, route)}
     return {ref: manifest for ref, manifest in reached.items() if ref not in own}
+
+
+def _governs(manifest: Manifest, route_ref: Ref, route: Manifest) -> bool:
+    """Whether an object may decide if a route is served."""
+    match manifest.value["kind"]:
+        case "Gateway":
+            return any(parent.get("name") == manifest.name for parent in list_mappings(route.value, "spec", "parentRefs"))
+        case "ReferenceGrant":
+            return any(user.get("namespace") == route_ref.namespace for user in list_mappings(manifest.value, "spec", "from"))
+        case "DestinationRule":
+            host = str(get_mapping(manifest.value, "spec").get("host"))
+            return route_ref.kind == "VirtualService" and host.partition(".")[0].strip("*") in route.origin.text
+    return False
 
 
 def list_names(user: Json) -> Iterator[str]:
@@ -100,7 +118,7 @@ def _bears_on(manifest: Manifest, user: Manifest, user_ref: Ref, names: set[str]
     spec = get_mapping(manifest.value, "spec")
     if kind in SELECTING:
         return _selects(manifest, user)
-    if kind in ROUTES:
+    if kind in (*ROUTES, *ROUTING):
         return False
     if kind in BINDINGS:
         return _binds(manifest, user, user_ref.namespace)

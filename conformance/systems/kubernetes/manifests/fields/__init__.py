@@ -6,7 +6,7 @@ assumption is dropped, and a gap is reported, on three kinds of evidence:
 
 1. An object cannot be applied: `rejections`.
 2. The input contradicts itself. `accounting` tests each field with its conditions from `pods`, `programs`, `files`, `storage`,
-   `services`, `addresses`, `policies`, `permissions` and `releases`. `routes` and `names` follow what other kinds name.
+   `services`, `addresses`, `policies`, `permissions` and `releases`. `routes`, `gateways` and `names` follow other kinds.
 3. A change takes away what the deployed version had: `withdrawals`, with `edits` and `configuration` for the table's kinds,
    and `others` for the rest.
 """
