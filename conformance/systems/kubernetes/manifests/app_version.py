@@ -15,7 +15,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import ROLLING
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference, find_made_secrets, find_references
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
@@ -130,8 +130,25 @@ def read_template(origin: Origin) -> str:
 
 def may_have(manifest: Manifest, key: str) -> bool:
     """Whether what a manifest provides may have a key. If it lists none, something else writes them."""
-    keys = read_keys(manifest)
+    keys = read_keys(manifest) or _read_made_keys(manifest)
     return not key or not keys or key in keys
+
+
+def _read_made_keys(manifest: Manifest) -> set[str]:
+    """Return the keys of the Secret that a controller makes of an object, or none if it does not list them all."""
+    spec = get_mapping(manifest.value, "spec")
+    if manifest.value["kind"] == "SealedSecret" and "sealedsecrets.bitnami.com/patch" not in manifest.origin.text:
+        return {*get_mapping(spec, "encryptedData"), *get_mapping(spec, "template", "data")}
+    target = get_mapping(spec, "target")
+    template = get_mapping(target, "template")
+    if manifest.value["kind"] != "ExternalSecret" or target.get("creationPolicy") == "Merge" or template.get("templateFrom"):
+        return set()
+    keys = {*get_mapping(template, "data")}
+    if not keys or template.get("mergePolicy") == "Merge":
+        if spec.get("dataFrom"):
+            return set()
+        keys |= {str(entry.get("secretKey") or entry.get("name")) for entry in list_mappings(spec, "data")}
+    return set() if "{{" in "".join(keys) else keys
 
 
 def _is_valid(found: Found) -> bool:

@@ -49,7 +49,7 @@ class Resolution:
 
 def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref, Ref], bool]) -> Resolution:
     """Resolve the names of a version. `is_external` says of an object and its user whether it is known to exist."""
-    resolution = Resolution([] if old else [*_find_lacking_keys(new)])
+    resolution = Resolution([*_find_lacking_keys(new, old)])
     needs = _list_needs(new)
     former = _list_needs(old) if old else {}
     used = {target for targets in needs.values() for target in targets}
@@ -108,10 +108,17 @@ def _list_needs(version: AppVersion) -> Needs:
     return needs
 
 
-def _find_lacking_keys(version: AppVersion) -> Iterator[Missing]:
-    for reference in version.users:
-        providers = version.providers.get(reference.target)
-        if providers and not any(may_have(manifest, reference.key) for manifest in providers):
+def _find_lacking_keys(new: AppVersion, old: AppVersion | None) -> Iterator[Missing]:
+    """Yield the keys that pods name in vain. In a change, `changing` covers those of written ConfigMaps and Secrets."""
+
+    def is_lacking(version: AppVersion, reference: Reference) -> bool:
+        providers = version.providers.get(reference.target, ())
+        return bool(providers) and not any(may_have(manifest, reference.key) for manifest in providers)
+
+    for reference in new.users:
+        if old and (reference.target in new.unread or (reference in old.users and is_lacking(old, reference))):
+            continue
+        if is_lacking(new, reference):
             advice = f"add that key, correct its name, or make it optional. {DECLARE}"
             yield Missing(reference, f"{reference.target} has no key {reference.key}", advice=advice)
 

@@ -144,3 +144,20 @@ def test_the_secret_of_an_additional_workload_is_assumed_but_not_that_of_a_repla
 @pytest.mark.parametrize(("name", "verdict"), [("disks", "violated"), ("nfs-client", "holds")])
 def test_a_missing_class_attaches_its_volumes_unless_it_is_named_after_a_file_server(name, verdict):
     assert decide([web(replicas=1, pod=MOUNTS_CLAIM), claim(storageClassName=name)], event="rollout").verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "is_lacking"),
+    [
+        ("SealedSecret", {"encryptedData": {"b": "x"}}, True),
+        ("SealedSecret", {"encryptedData": {"a": "x"}}, False),
+        ("ExternalSecret", {"data": [{"secretKey": "b"}]}, True),
+        ("ExternalSecret", {"data": [{"secretKey": "a"}]}, False),
+        ("ExternalSecret", {"data": [{"secretKey": "b"}], "dataFrom": [{}]}, False),
+        ("ExternalSecret", {"data": [{"secretKey": "a"}], "target": {"template": {"data": {"b": ""}}}}, True),
+    ],
+)
+def test_a_secret_that_a_controller_makes_has_only_the_listed_keys(kind, spec, is_lacking):
+    user = web(env=[{"name": "A", "valueFrom": {"secretKeyRef": {"name": "thing", "key": "a"}}}])
+    for old in (), [web()]:
+        assert bool(read_versions([user, plain(kind, "example.com/v1", spec=spec)], old).change.missing) == is_lacking
