@@ -182,3 +182,9 @@ spec = { minAvailable = "spec.size / 2 + 1", selector.matchLabels.app = "metadat
         Path("a.yaml").write_text(yaml.safe_dump(custom("Cache.example.com", {"size": size})))
         found, [result] = invoke("manifests a.yaml --event drain --nodes 4 --zones 1 --jobs 1 --no-suggestions")
         assert (found, code == 0 or "Cache x" in result["message"]) == (code, True)
+
+
+def test_a_rollout_needs_its_images():
+    result = check("install", ROLLOUT.replace("image:", "workingDir:"), nodes=2)
+    assert result.verdict == "unknown"
+    assert "has no image" in result.message
