@@ -36,9 +36,9 @@ COUNT = click.IntRange(min=1)
     "events",
     multiple=True,
     metavar="EVENT",
-    help="install, rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover; "
+    help="install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover; "
     "A+B concurrently, A,B in turn. "
-    "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss.",
+    "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss; with --from, also next_rollout.",
 )
 @click.option("--from", "deployed", multiple=True, metavar="OLD", help="The deployed version or a dump: explore the change.")
 @click.option("--values", "-f", multiple=True, metavar="FILE", help="Render charts with these values. Repeatable.")

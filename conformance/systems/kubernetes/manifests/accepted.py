@@ -20,6 +20,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
+from kubeproof.conformance.systems.kubernetes.manifests.events import generalize_event
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
@@ -54,7 +55,9 @@ class Acceptance(NamedTuple):
         """Whether it accepts a violation that concerns these objects."""
         wanted = self.kind, self.namespace, self.name
         is_meant = any(map(self._matches, refs))
-        return self.property == property_ and self.event in (None, event) and (is_meant or not any(wanted))
+        return (
+            self.property == property_ and self.event in (None, event, generalize_event(event)) and (is_meant or not any(wanted))
+        )
 
     def _matches(self, ref: Ref) -> bool:
         is_of_kind = self.kind is None or self.kind.lower() == ref.kind.lower()

@@ -7,6 +7,7 @@ such an expression into a sequence of `Stage`s, which always starts with the ins
 
 from __future__ import annotations
 
+import re
 from difflib import get_close_matches
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, shortened
 EVENTS = {
     "install": "The workloads are created in an empty cluster; the pods of a dump start in their recorded state.",
     "rollout": "Every workload gets a new template, as by `kubectl rollout restart`; with --from, the new version is applied.",
+    "next_rollout": "Like rollout, but with --from it starts after the change, so it shows what that does to later rollouts.",
     "bad_rollout": "Every workload gets a new template whose pods never become ready.",
     "undo": "Every workload gets back the template that it had before the last rollout.",
     "drain": "Any one node is cordoned, and its pods are evicted, except those of DaemonSets. It stays cordoned.",
@@ -25,7 +27,7 @@ EVENTS = {
     "failover": "The leader of the scheduler or controller manager is lost after any write, and its successor is late or stale.",
 }
 DEFAULT_EVENTS = ("install", "rollout", "drain", "upgrade", "node_loss", "zone_loss")
-DEFAULT_EVENTS_OF_CHANGE = tuple(dict.fromkeys(["rollout", *DEFAULT_EVENTS]))
+DEFAULT_EVENTS_OF_CHANGE = tuple(dict.fromkeys(["rollout", *DEFAULT_EVENTS, "next_rollout"]))
 """The default events with `--from`. The rollout, which applies the change, comes first."""
 FAULTS = ("drain", "upgrade", "node_loss", "zone_loss")
 """The events that take nodes away."""
@@ -66,7 +68,7 @@ def parse_event(text: str) -> tuple[Stage, ...]:
     stages = [INSTALL]
     history = [INSTALLED]
     rollouts = 0
-    parts = [[name.strip() for name in part.split("+")] for part in text.split(",")]
+    parts = [[name.strip() for name in part.split("+")] for part in generalize_event(text).split(",")]
     if sum(map(len, parts)) > PARTS_MAX:
         raise InvalidInput("--event", None, f"expected at most {PARTS_MAX} events in one, got {sum(map(len, parts)):,}")
     if parts[0] == ["install"]:
@@ -92,9 +94,15 @@ def parse_event(text: str) -> tuple[Stage, ...]:
     return tuple(stages)
 
 
+def generalize_event(event: str) -> str:
+    """Return an event without what only says from which version it starts."""
+    return event.replace("next_rollout", "rollout")
+
+
 def applies_change(event: str) -> bool:
     """Whether an event has a rollout that applies the new version. All other events start from that version."""
-    return any("rollout" in stage.events or {*stage.events} == {"failover"} for stage in parse_event(event))
+    names = [name.strip() for name in re.split("[+,]", event)]
+    return "rollout" in names or any({*stage.events} == {"failover"} for stage in parse_event(event))
 
 
 def _require_known(name: str) -> None:

@@ -67,7 +67,7 @@ def test_a_known_outage_does_not_excuse_a_broken_port(change, name, verdict):
 @pytest.mark.parametrize(("before", "verdict"), [(2, "violated"), (1, "holds")])
 def test_by_default_the_events_after_the_rollout_fail_on_what_is_new(change, before, verdict):
     found = {each["event"]: each["verdict"] for each in change(stuck("a", before), stuck("a"))}
-    assert [*found] == ["rollout", "install", "drain", "upgrade", "node_loss", "zone_loss"]
+    assert [*found] == ["rollout", "install", "drain", "upgrade", "node_loss", "zone_loss", "next_rollout"]
     assert (found["rollout"], found["drain"]) == ("holds", verdict)
 
 
