@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
-from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, generalize_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
@@ -76,7 +76,7 @@ def find_tied_claims(scope: Scope, workload: Workload) -> set[int]:
     return {
         number
         for number in list_claims(scope.inventory, workload)
-        if (stays and claims[number].is_attached) or _is_tied(scope, number, failures)
+        if (stays and claims[number].is_attached) or _is_tied(scope.inventory, number, failures)
     }
 
 
@@ -99,7 +99,7 @@ def find_lost_claims(world: World, state: State, tied: set[int]) -> set[int]:
 def _is_out_of_reach(world: World, state: State, claim: int) -> bool:
     topology = world.topology
     volume = dict(state.volumes).get(claim) or world.inventory.storage.claims[claim].object["spec"].get("volumeName", "")
-    reaching = {node["metadata"]["name"] for node in _list_reaching(world.scope, volume)}
+    reaching = {node["metadata"]["name"] for node in _list_reaching(world.inventory, volume)}
     for node, name in enumerate(topology.names):
         if claim in world.hosts.all[state.nodes[node]].claims or claim in state.zones[topology.zone_of[node]]:
             reaching.add(name)
@@ -125,10 +125,23 @@ def excuse(inventory: Inventory, event: str, violation: Violation) -> Loss | Non
     """Return a violation as a loss, if it is only the outage of single pods."""
     if inventory.problem.strict or inventory.problem.single_replicas:
         return None
-    if (event, violation.property) == ("rollout", "budget_kept"):
+    if (generalize_event(event), violation.property) == ("rollout", "budget_kept"):
         return _excuse_restart(inventory, violation)
     if violation.property == "available":
         return _excuse_peers(inventory, violation)
+    if (event, violation.property) == ("drain", "pods_placed"):
+        return _excuse_local_volume(inventory, violation)
+    return None
+
+
+def _excuse_local_volume(inventory: Inventory, violation: Violation) -> Loss | None:
+    """Return a loss if the only pod of a workload cannot leave a drained node, since its volume is there."""
+    for workload in inventory.workloads:
+        if workload.ref != violation.subject or workload.ref.kind not in REPLICATED or workload.count_replicas(()) != 1:
+            continue
+        is_local = any(_is_tied(inventory, number, ["node"]) for number in list_claims(inventory, workload))
+        if is_local and violation.message.endswith("stays pending"):
+            return Loss("pods_placed", workload.ref, "has a single pod, which waits while the node of its volume is cordoned")
     return None
 
 
@@ -166,21 +179,21 @@ def _excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
     return Loss("available", subject, "is headless and only joins workloads of one pod each, which can all be down at once")
 
 
-def _is_tied(scope: Scope, number: int, failures: Sequence[str]) -> bool:
-    claim = scope.inventory.storage.claims[number]
+def _is_tied(inventory: Inventory, number: int, failures: Sequence[str]) -> bool:
+    claim = inventory.storage.claims[number]
     if claim.reach == "node" or claim.reach in failures:
         return True
-    reaching = _list_reaching(scope, claim.object["spec"].get("volumeName", ""))
+    reaching = _list_reaching(inventory, claim.object["spec"].get("volumeName", ""))
     return any(len({_get_domain(node, domain) for node in reaching}) == 1 for domain in failures)
 
 
-def _list_reaching(scope: Scope, name: str) -> list[Json]:
+def _list_reaching(inventory: Inventory, name: str) -> list[Json]:
     """Return the nodes to which a given volume is restricted, or none if it has no node affinity."""
-    volume = scope.inventory.storage.volumes.get(name)
+    volume = inventory.storage.volumes.get(name)
     terms = node_terms(ObjectInfo(volume)) if volume else None
     if not terms:
         return []
-    return [node for node in scope.inventory.nodes if any(term.labels.matches(node["metadata"]["labels"]) for term in terms)]
+    return [node for node in inventory.nodes if any(term.labels.matches(node["metadata"]["labels"]) for term in terms)]
 
 
 def _get_domain(node: Json, domain: str) -> str | None:

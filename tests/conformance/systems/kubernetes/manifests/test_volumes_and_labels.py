@@ -82,3 +82,11 @@ def test_invented_nodes_satisfy_comparisons(workloads, generations):
 
 def test_no_node_satisfies_contradictory_comparisons():
     assert "pods_placed" in check([comparing("a", Gt="4", Lt="5")], "install")
+
+
+@pytest.mark.parametrize(("replicas", "violated"), [(1, set()), (2, {"pods_placed"})])
+def test_only_a_single_pod_may_wait_for_the_drained_node_of_its_volume(replicas, violated):
+    host = {"key": "kubernetes.io/hostname", "operator": "In", "values": ["storage"]}
+    given = volume("local.example.com", nodeAffinity={"required": {"nodeSelectorTerms": [{"matchExpressions": [host]}]}})
+    claim = CLAIM | {"spec": CLAIM["spec"] | {"volumeName": "given"}}
+    assert check([given, claim, APP | {"spec": APP["spec"] | {"replicas": replicas}}], "drain") == violated
