@@ -316,3 +316,60 @@ def test_no_fix_adds_replicas_beside_an_autoscaler():
     [result] = kubeproof.manifests(".", events=["drain"], nodes=2)
     patches = "".join(suggestion["patch"] for suggestion in result.suggestions)
     assert ("minReplicas: 2" in patches, " replicas:" in patches) == (True, False)
+
+
+def test_a_change_that_only_breaks_later_rollouts_fails_unless_those_are_accepted():
+    commit(configure(events="") | {"web.yaml": BOTH})
+    write({"web.yaml": BOTH.replace("replicas: 2", "replicas: 2\n  strategy: {type: Recreate}")})
+    _, results = invoke("verify --base HEAD")
+    assert [result["event"] for result in results if result["verdict"] != "holds"] == ["next_rollout"]
+    accepted = '\naccept = [{ property = "budget_kept", event = "rollout", reason = "planned" }]'
+    write({"kubeproof.toml": Path("kubeproof.toml").read_text() + accepted})
+    assert invoke("verify --base HEAD")[0] == 0
+
+
+def make_project(**spec):
+    permissive = {"sourceRepos": ["*"], "destinations": [{"server": "*", "namespace": "*"}]}
+    return make("AppProject", "shop", apiVersion="argoproj.io/v1alpha1", spec=permissive | spec)
+
+
+def make_shop(namespace="shop", project="shop", options=()):
+    spec = {"source": {"repoURL": URL, "path": "web"}, "destination": {"name": "in-cluster", "namespace": namespace}}
+    return make("Application", "web", project=project, syncPolicy={"syncOptions": [*options]}, **spec)
+
+
+LARGE = {"web/map.yaml": make("ConfigMap", "large", data={"a": "a" * 300_000})}
+
+
+@pytest.mark.parametrize(
+    ("files", "text"),
+    [
+        ({"argo/project.yaml": make_project(sourceRepos=["https://other/*"])}, "sourceRepos"),
+        ({"argo/project.yaml": make_project(sourceRepos=["!https://other/*"])}, ""),
+        ({"argo/project.yaml": make_project(destinations=[{"server": "https://other", "namespace": "*"}])}, "destinations"),
+        ({"argo/project.yaml": make_project(destinations=[{"name": "*", "namespace": "!shop"}])}, "destinations"),
+        ({"argo/project.yaml": make_project(destinations=[{"name": "*", "namespace": "sh*"}])}, ""),
+        ({"argo/project.yaml": make_project(namespaceResourceWhitelist=[{"group": "apps", "kind": "*"}])}, "PodDisruptionBudget"),
+        ({"web/namespace.yaml": make("Namespace", "other")}, "the kind Namespace"),
+        ({"argo/web.yaml": make_shop(project="shpo")}, "AppProject shpo"),
+        ({"argo/web.yaml": make_shop("other")}, "Namespace other"),
+        ({"argo/web.yaml": make_shop("other", options=["CreateNamespace=true"])}, ""),
+        (LARGE, "too large"),
+        (LARGE | {"argo/web.yaml": make_shop(options=["ServerSideApply=true"])}, ""),
+    ],
+)
+def test_argo_cd_must_be_able_to_sync(files, text):
+    owners = {"argo/web.yaml": make_shop(), "argo/project.yaml": make_project(), "argo/shop.yaml": make("Namespace", "shop")}
+    commit(owners | {"web/web.yaml": BOTH})
+    write(files)
+    code, results = invoke("verify --base HEAD")
+    assert code == (2 if text else 0)
+    assert text in results[0]["message"]
+
+
+@pytest.mark.parametrize(("name", "verdicts"), [("web", []), ("wbe", ["unknown"])])
+def test_a_new_health_check_must_lead_somewhere(name, verdicts):
+    commit({"flux/web.yaml": make_kustomization("web"), "web/web.yaml": BOTH})
+    checks = [{"kind": "Deployment", "name": name, "namespace": "default"}]
+    write({"flux/web.yaml": make_kustomization("web", healthChecks=checks)})
+    assert [*verify().values()] == verdicts

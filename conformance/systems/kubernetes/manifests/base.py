@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import find_checkout
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
+from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
@@ -207,13 +208,14 @@ def _select_decisive(application: Application) -> object:
 
 
 def _require_dependencies(application: Application, awaited: Collection[Ref]) -> Application:
-    """Return an application with an error if it waits for an absent owner, unless the base has `awaited` that already."""
+    """Return an application with an error if it needs an absent object, unless the base has `awaited` that already."""
     absent = [ref for ref in application.absent_dependencies if ref not in awaited]
     if not absent or not application.owner:
         return application
     origin = application.owner.origin
-    problem = f"Flux does not apply it until {absent[0]} is ready, which the repository does not deploy; correct dependsOn"
-    return replace(application, error=Unavailable(origin.file, origin.find_line("spec", "dependsOn"), problem))
+    problem = f"it needs {absent[0]}, which the repository does not deploy; correct that name, add the object"
+    named = [keys for keys, value in walk(application.owner.value["spec"]) if value == absent[0].name]
+    return replace(application, error=Unavailable(origin.file, origin.find_line("spec", *next(iter(named), ())), problem))
 
 
 def _render(application: Application, settings: Settings, limits: Limits) -> _Rendering:

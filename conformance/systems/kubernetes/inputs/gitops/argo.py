@@ -22,10 +22,11 @@ from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, SUFFIXES
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, SUFFIXES, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, decode_spec, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.impl.apiserver.names import ANNOTATIONS_MAX
 from kubeproof.impl.apiserver.patches.merge import merged
 
 Options = TypeVar("Options", bound=Struct)
@@ -151,10 +152,21 @@ def build_application(build: Build) -> None:
     build.manifests = [*latest.values()]
     if options := [option for option in spec.sync_policy.sync_options if option in ("Force=true", "Prune=false")]:
         build.annotate("argocd.argoproj.io/sync-options", ",".join(options))
+    _require_applicable(build, spec.sync_policy.sync_options)
     # Without this option, ignoreDifferences only decides when a sync starts, which then applies all fields.
     if spec.ignore_differences and "RespectIgnoreDifferences=true" in spec.sync_policy.sync_options:
         build.unscaled = frozenset(_find_unscaled(build, spec.ignore_differences))
         build.assumptions.append("the fields in ignoreDifferences have their written values, except for autoscaled replicas")
+
+
+def _require_applicable(build: Build, options: Sequence[str]) -> None:
+    """Raise Unavailable for an object that does not fit into the annotation in which a client-side apply repeats it."""
+    for manifest in build.manifests:
+        own = str(get_mapping(manifest.metadata, "annotations").get("argocd.argoproj.io/sync-options"))
+        if any(option in options or option in own for option in ("ServerSideApply=true", "Replace=true")):
+            continue
+        if len(msgspec.json.encode(manifest.value)) > ANNOTATIONS_MAX:
+            raise build.make_unavailable(f"{manifest} is too large for a client-side apply; add the option ServerSideApply=true")
 
 
 def _find_unscaled(build: Build, rules: Sequence[_IgnoredDifference]) -> Iterator[Ref]:

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops import argo, flux, g
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.dependencies import check_dependencies
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import share_objects
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.projects import check_project
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import find_decisive
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
@@ -208,7 +209,8 @@ class _Cluster:
             limits.check()
             self._follow_owner(self._take_next())
         for group in self.applications.values():
-            group[:] = [check_dependencies(each, self._known, is_complete=self.deploys_folders) for each in group]
+            group[:] = check_dependencies(group, self._known, is_complete=self.deploys_folders)
+            group[:] = [check_project(application, self._known) for application in group]
         if not self.deploys(self.root):
             if _is_plain(self.root):
                 rest = tuple(manifest for manifest in rest if not self.has(Path(manifest.origin.file)))
