@@ -214,9 +214,19 @@ class History:
             yield [*values.values()]
 
     def list_controlled_versions(self, kind: str, owner: str) -> list[Object]:
-        """Return each version that a cache may have of the objects that an owner controls."""
-        values = [version.write.new for version in self._list_dependent_versions(kind, owner)]
-        return [value for value in values if value and controller(value) == owner]
+        """Return each version that a cache may have of the objects that an owner controls.
+
+        A sync that adopts an object goes on with the orphan from its cache (ClaimPods), so those versions count, too.
+        """
+        values: list[Object] = []
+        for version in self._list_dependent_versions(kind, owner):
+            write = version.write
+            if not write.new or controller(write.new) != owner:
+                continue
+            if write.old and not controller(write.old):
+                values += [orphan for orphan in self.list_cached_versions(kind, uid(write.new)) if not controller(orphan)]
+            values.append(write.new)
+        return values
 
     def list_recent_writes(self, kind: str, owner: str = "") -> list[Write]:
         """Return the writes of a kind that a cache may lack, in their order. With an `owner`, only those of its dependents."""

@@ -117,6 +117,18 @@ def test_a_replica_set_may_get_the_status_of_its_cached_predecessor(cluster, is_
     assert [*cluster.update(REPLICATOR, web, status={"availableReplicas": 1})] == expected
 
 
+@pytest.mark.parametrize(("is_cached", "expected"), [(True, []), (False, ["available_pods_are_counted"])])
+def test_a_replica_set_counts_the_cached_orphan_that_it_adopts(cluster, is_cached, expected):
+    orphan = cluster.put("pods", "a", status=READY)
+    failed = orphan | {"status": {"phase": "Failed"}}
+    cluster.write("admin", "pods", orphan, failed)
+    web = cluster.put("replicasets", "web", spec={"replicas": 1})
+    if not is_cached:
+        cluster.settle()
+    cluster.update("admin", failed, metadata={"ownerReferences": [reference_to(web)]})
+    assert [*cluster.update(REPLICATOR, web, status={"availableReplicas": 1})] == expected
+
+
 def test_a_replica_set_may_stay_short_only_if_it_reports_a_failure(cluster):
     web = cluster.put("replicasets", "web", spec={"replicas": 1})
     assert cluster.converge() == {"replicas_are_reached": "expected 1 active pods, got 0"}
