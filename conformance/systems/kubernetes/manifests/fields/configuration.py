@@ -1,20 +1,22 @@
 """Compares the options, variables and configuration files that a container gets in two versions, wherever they are written.
 
 A setting is withdrawn if the same image no longer gets it. Another value is taken to work, unless stored data depends on the old
-one: a database keeps the password with which it was created, whatever its Secret says later.
+one: a database keeps the password with which it was created, whatever its Secret says later. Nor may the settings
+change how the program serves while its probes stay as they are.
 """
 
 from __future__ import annotations
 
 import re
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
-from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import has_data, list_words
+from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import has_data, list_words, resolve_port
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Edit
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
@@ -24,6 +26,20 @@ STORED = re.compile(
     r"(?i)(?:pass(?:word)?|cookie|salt|(?:encryption|secret|master|fernet|app)[._-]?key|cluster.id|pgdata|data.?dir)$"
 )
 """The names of settings with which programs protect, identify or locate their data."""
+SERVING = {
+    "turns on TLS": re.compile(
+        r"(?i)(?:tls|ssl|https)[\W_]*(?:enabled?\W+)?(?:true|on|yes)\b|(?:tls|ssl)[\W_]*cert|listen \d+ ssl"
+    ),
+    "turns on authentication": re.compile(
+        r"(?i)auth(?:entication)?[\W_]*(?:enabled?\W+)?(?:true|on|yes)\b|auth_basic|basic.auth"
+    ),
+    "sets a prefix for its paths": re.compile(r"(?i)(?:(?:context|base|root|relative).?path|(?:route|url|path).?prefix)\W+/\w"),
+    "makes it listen on loopback": re.compile(r"(?i)(?:listen|bind)[\w.-]{0,20}\W+(?:127\.0\.0\.1|localhost)"),
+}
+"""The settings after which a plain HTTP request may no longer succeed."""
+OF_CLIENTS = re.compile(r"(?im)^.*(?:db|database|sql|redis|kafka|smtp|mail|ldap|s3|client|oauth|verify|SSL_CERT_(?:FILE|DIR)).*$")
+"""The lines that configure a connection to another server."""
+PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
 
 
 class Setting(NamedTuple):
@@ -45,6 +61,36 @@ def compare_settings(edit: Edit, before: Mapping[str, Setting], after: Mapping[s
         if old.value and new.value and old.value != new.value and STORED.search(name) and has_data(edit.old_container):
             source = f" ({new.source})" if new.source else ""
             yield f"replaces {name}{source}, with which {container} has stored its data"
+    if action := _find_serving_change(edit, _join(edit.old_container, before), _join(edit.new_container, after)):
+        yield f"keeps a probe of {container}, but {action}"
+
+
+def _find_serving_change(edit: Edit, before: str, after: str) -> str:
+    """Return how new settings may break a probe whose request is unchanged, or ""."""
+    for name in PROBES:
+        for kind in "httpGet", "tcpSocket", "grpc":
+            request = get_mapping(edit.new_container, name, kind)
+            if not request or request != get_mapping(edit.old_container, name, kind):
+                continue
+            port = str(resolve_port(edit.new_container, request["port"]))
+            old_numbers, new_numbers = [{*re.findall(r"\b\d+\b", text)} for text in (before, after)]
+            if port in old_numbers - new_numbers and new_numbers - old_numbers:
+                return f"replaces the port {port} in its settings"
+            # With several ports, the probe may have one of its own.
+            if request.get("scheme") == "HTTP" and len(edit.new_container.get("ports", ())) < 2:
+                for action, pattern in SERVING.items():
+                    if pattern.search(OF_CLIENTS.sub("", after)) and not pattern.search(before):
+                        return action
+    return ""
+
+
+def _join(container: Json, settings: Mapping[str, Setting]) -> str:
+    """Return the command line and the known settings of a container as one text."""
+    lines = [*list_words(container)]
+    for name, setting in settings.items():
+        with suppress(ValueError):  # A Secret may be malformed.
+            lines.append(f"{name}={b64decode(setting.value or '').decode(errors='replace')}")
+    return "\n".join(lines)
 
 
 def list_settings(container: Json, version: AppVersion, namespace: str) -> Iterator[tuple[str, Setting]]:

@@ -175,3 +175,23 @@ def test_a_withdrawal_is_unknown_at_its_line_until_it_is_accepted():
     assert result.message.startswith(f"shop.yaml:{line}: Deployment web: the change sets")
     assert '"withdrawn: REASON"' in result.message
     assert decide([annotate(new, {"kubeproof.io/accept": "withdrawn: it writes nothing"})], [web()]).verdict == "holds"
+
+
+@pytest.mark.parametrize(
+    ("setting", "action"),
+    [
+        ({"PORT": "81"}, "replaces the port 80"),
+        ({"TLS_ENABLED": "true"}, "turns on TLS"),
+        ({"AUTH_ENABLED": "true"}, "turns on authentication"),
+        ({"CONTEXT_PATH": "/shop"}, "sets a prefix"),
+        ({"BIND": "localhost"}, "loopback"),
+        ({"TLS_ENABLED": "false"}, ""),
+        ({"DATABASE_SSL": "true"}, ""),
+    ],
+)
+def test_a_probe_must_follow_how_its_program_serves(setting, action):
+    old, new = [
+        [web(env=variables(**{"PORT": "80"} | added), readinessProbe={"httpGet": {"port": 80}})] for added in ({}, setting)
+    ]
+    assert action in compare(old, new)
+    assert bool(compare(old, new)) == bool(action)
