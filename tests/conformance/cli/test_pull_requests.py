@@ -373,3 +373,16 @@ def test_a_new_health_check_must_lead_somewhere(name, verdicts):
     checks = [{"kind": "Deployment", "name": name, "namespace": "default"}]
     write({"flux/web.yaml": make_kustomization("web", healthChecks=checks)})
     assert [*verify().values()] == verdicts
+
+
+@needs_helm
+@pytest.mark.parametrize(("kind", "verdict"), [("Secret", "unknown"), ("ConfigMap", "holds")])
+def test_a_chart_must_render_the_secret_that_it_names_after_its_workload(kind, verdict):
+    templates = {
+        "web.yaml": WEB + "        envFrom: [{secretRef: {name: web}}]\n",
+        "off.yaml": "{{ if false }}\nkind: " + kind + "\n{{ end }}",
+    }
+    write({f"web/templates/{name}": text for name, text in templates.items()})
+    write({"web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}"})
+    _, [result] = invoke("manifests web --event install")
+    assert result["verdict"] == verdict

@@ -5,7 +5,7 @@ Secrets come from operators, and accounts from other repositories, so such a nam
     a change turns a name that resolved into one that does not          missing: a violation
     the input has the ConfigMap or Secret, with other keys              missing: a violation
     a change adds the name, or an unused object has a similar one       a gap: `unknown`
-    it is named after its workload, and is no Secret                    a gap: `unknown`
+    it is named after its workload, and usually comes with that         a gap: `unknown`
     none of these                                                       an assumption
 
 `changing` covers the objects that a change removes, and `ordering` those that come too late.
@@ -16,13 +16,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from difflib import get_close_matches
+from pathlib import Path
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference, find_scale_target
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import EXTERNAL
-from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, exists_everywhere, may_have
+from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, exists_everywhere, may_have, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_claims, is_pruned
 from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing
@@ -81,6 +82,8 @@ def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref,
                 resolution.gaps.append(_make_gap(found, target, f"the input has only the unused {similar}{where}"))
             elif not old and target.kind in SHIPPED and are_similar(target.name, user.name):
                 resolution.gaps.append(_make_gap(found, target, "it is named after the workload, but the input lacks it"))
+            elif not old and target.name == user.name and _has_template(found, target.kind):
+                resolution.gaps.append(_make_gap(found, target, "the chart can make one, but does not with these values"))
             elif target.kind in (*SOURCES, "ServiceAccount") and target not in resolution.assumed:
                 resolution.assumed.append(target)
     return resolution
@@ -92,6 +95,14 @@ def _has(version: AppVersion, ref: Ref) -> bool:
         if any(claim.name.rpartition("-")[0] == ref.name.rpartition("-")[0] for claim in made):
             return True
     return ref in version.providers or ref in version.by_ref or ref.kind == "Namespace" or exists_everywhere(ref)
+
+
+def _has_template(user: Found, kind: str) -> bool:
+    """Whether a chart has a template of a kind beside that of an object."""
+    if not (user.origin and user.origin.source and read_template(user.origin)):
+        return False
+    templates = filter(Path.is_file, Path(user.origin.file).parent.glob("*.y*ml"))
+    return any(f"kind: {kind}" in file.read_text(errors="replace").splitlines() for file in templates)
 
 
 def _list_needs(version: AppVersion) -> Needs:

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import
     is_writable,
     list_words,
     read_inline_settings,
+    read_repository,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.fields.permissions import has_token
 from kubeproof.conformance.systems.kubernetes.manifests.fields.programs import SHELL
@@ -28,6 +29,11 @@ WRITTEN = re.compile(
     r"|(?i:(?:data|cache|te?mp|logs?|storage)[._-]?(?:dir|path))[= ])(/[\w./-]+)(?![\w./*-]| /)"
 )
 """The paths to which a command writes, or a setting says that the program does."""
+WRITING_IMAGES = re.compile(
+    r"(?:bitnami\w*/)?(?:nginx|httpd|apache|tomcat|wordpress|postgres(?:ql)?|mysql|mariadb|mongo(?:db)?|zookeeper|kafka)"
+    r"|nginxinc/nginx-unprivileged"
+)
+"""They write their configuration, a socket or a process id outside of their data when they start."""
 
 
 @unmodelled()
@@ -64,6 +70,14 @@ def writes_read_only_path(use: Use) -> object:
 
 
 @unmodelled()
+def lacks_scratch_volume(use: Use) -> object:
+    """The image writes temporary files when it starts, and the container mounts no emptyDir for them."""
+    container = use.container
+    has_scratch = any("emptyDir" in mount["volume"] for mount in container["volumeMounts"])
+    return not (has_scratch or "command" in container) and WRITING_IMAGES.fullmatch(read_repository(container))
+
+
+@unmodelled()
 def lacks_named_file(use: Use) -> object:
     """The container's settings name a file in this folder that the volume lacks, or run one that its user cannot execute."""
     container = use.container
@@ -90,7 +104,8 @@ def is_misplaced(use: Use) -> object:
     if "hostPath" in mount["volume"]:
         return False
     if not mount.keys() & {"subPath", "subPathExpr"}:
-        return path in SYSTEM_FOLDERS or re.fullmatch(FILE, path)
+        hides_logs = path in ("/var", "/var/log") and read_repository(container) == "nginx"  # It does not create its folder.
+        return hides_logs or path in SYSTEM_FOLDERS or re.fullmatch(FILE, path)
     outer = find_mount(container, str(PurePosixPath(path).parent))
     return outer and is_projected(outer) and is_projected(mount)
 

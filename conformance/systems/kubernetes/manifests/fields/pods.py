@@ -81,6 +81,12 @@ def is_invalid_image(use: Use) -> object:
 
 
 @unmodelled()
+def is_placeholder_image(use: Use) -> object:
+    """This image is the placeholder of a scaffold, which something must replace first."""
+    return re.search(r"(?i)^controller(?::latest)?$|(?:^|[/:])(?:placeholder|change.?me|replace.?me|your.registry)\b", use.value)
+
+
+@unmodelled()
 def never_pulls(use: Use) -> object:
     """The container starts only on a node that already has its image."""
     return use.value == "Never"

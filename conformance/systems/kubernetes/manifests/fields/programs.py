@@ -199,6 +199,14 @@ def listens_elsewhere(use: Use) -> object:
 
 
 @unmodelled(READINESS)
+def listens_twice(use: Use) -> object:
+    """Two of these ports, and two settings, have the same number, and only one server can listen on it."""
+    declared = [str(port["containerPort"]) for port in use.value if port["protocol"] == "TCP"]
+    configured = re.findall(r"\d+", read_inline_settings(use.container))
+    return any(declared.count(number) > 1 and configured.count(number) > 1 for number in declared)
+
+
+@unmodelled(READINESS)
 def probes_without_tls(use: Use) -> object:
     """The probe sends plain HTTP to a port that seems to serve HTTPS."""
     return use.value == "HTTP" and use.get_parent()["port"] in TLS_PORTS
@@ -221,6 +229,8 @@ def needs_root(use: Use) -> object:
         return True
     if context.get("privileged") and not is_non_root(container):
         return False
+    # A user may give its own files to itself.
+    line = re.sub(rf"chown (?:-\w+ )*{context.get('runAsUser') or '(?!)'}\b", "", line)
     held = set() if is_non_root(container) else list_capabilities(container)
     return "||" not in line and any(command in line and name not in held for command, name in PRIVILEGED.items())
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import GENERATED
-from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import read_repository
+from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import list_words, read_repository
 from kubeproof.conformance.systems.kubernetes.manifests.fields.pods import is_undeclared
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, list_ports, unmodelled
 from kubeproof.conformance.systems.kubernetes.manifests.gaps import READINESS
@@ -61,6 +61,16 @@ def selects_bystander(use: Use) -> object:
     programs = [{*map(read_repository, pod["containers"])} for pod in pods]
     is_numbered = any(isinstance(port["targetPort"], int) for port in use.owner["spec"].get("ports", ()))
     return (programs and not set.intersection(*programs)) or (is_numbered and len({bool(list_ports(pod)) for pod in pods}) > 1)
+
+
+@unmodelled(AVAILABLE)
+def selects_other_role(use: Use) -> object:
+    """Besides the workload after which it is named, it selects one with another command line, and any may get a request."""
+    if not _list_pods(use):
+        return None
+    lines = {found.ref: list_words(use.version.get_pod(found.ref)["containers"][0]) for found in use.version.selected[use.ref]}
+    own = [line for ref, line in lines.items() if ref.name == use.ref.name]
+    return next((ref for ref, line in lines.items() if own and line not in own and "canary" not in ref.name), None)
 
 
 @unmodelled(AVAILABLE)

@@ -182,9 +182,17 @@ CASES = {
     programs.reads_malformed_file: ("a: b: c", "a: b", lambda x: [SETTINGS | {"data": {"a.yaml": x}}, mount(CONFIGURED)]),
     programs.exceeds_memory: ("-Xmx1g", "-Xmx700m", lambda x: [web(args=[x], resources={"limits": {"memory": "1Gi"}})]),
     programs.listens_elsewhere: ("127.0.0.1:80", ":80", lambda x: [web(args=["a", "--bind", x], ports=[{"containerPort": 80}])]),
+    programs.listens_twice: (80, 81, lambda x: [web(args=["--a=80", f"--b={x}"], ports=[{"containerPort": n} for n in (80, x)])]),
+    pods.is_placeholder_image: ("changeme", "1", lambda x: [web(x)]),
+    files.lacks_scratch_volume: (
+        "nginx",
+        "shop",
+        lambda x: [web(pod={"initContainers": [container("a", image=x, securityContext={"readOnlyRootFilesystem": True})]})],
+    ),
+    services.selects_other_role: (["work"], [], lambda x: [web(), web(args=x) | {"metadata": {"name": "other"}}, service()]),
     programs.probes_without_tls: (443, 80, lambda x: [web(readinessProbe=probe(x))]),
     programs.outlasts_grace_period: ("60", "6", lambda x: [web(lifecycle={"preStop": {"exec": {"command": ["sleep", x]}}})]),
-    programs.needs_root: (1, 0, lambda x: [task({}, command=["chown", "1", "a"], securityContext={"runAsUser": x})]),
+    programs.needs_root: (1, 0, lambda x: [task({}, command=["chown", "2", "a"], securityContext={"runAsUser": x})]),
     programs.binds_privileged_port: (80, 8080, lambda x: [web(ports=[{"containerPort": x}], securityContext={"runAsUser": 1})]),
     files.writes_read_only_path: (True, False, lambda x: [mount(CLAIMED, main={"args": ["--data-dir=/data/a"]}, readOnly=x)]),
     files.lacks_named_file: ("/data/a.yaml", "/etc/a.yaml", lambda x: [SETTINGS, mount(CONFIGURED, main={"args": [x]})]),
@@ -373,3 +381,14 @@ def test_a_script_must_be_executable_for_the_user_of_its_container(user, mode, r
 
 def test_a_variable_of_flux_is_unset_without_a_value_a_default_or_an_escape():
     assert list_unset("${a} ${b} $${c} ${d:=1} $e", ["a"]) == ("b",)
+
+
+def test_a_user_needs_no_capability_to_keep_its_files():
+    assert not read_versions([task({}, command=["chown", "7:7", "a"], securityContext={"runAsUser": 7})]).gaps
+
+
+@pytest.mark.parametrize(("path", "gaps"), [("/var/log", 1), ("/var/log/nginx", 0)])
+def test_a_volume_must_not_hide_the_folder_of_the_logs(path, gaps):
+    server = mount({"emptyDir": {}}, mountPath=path)
+    server["spec"]["template"]["spec"]["containers"][0]["image"] = "nginx:1"
+    assert len(read_versions([server]).gaps) == gaps
