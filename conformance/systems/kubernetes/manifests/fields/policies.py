@@ -11,10 +11,10 @@ from typing import Literal
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.fields.addresses import find_called
+from kubeproof.conformance.systems.kubernetes.manifests.fields.addresses import HOST, find_called
 from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import resolve_port
 from kubeproof.conformance.systems.kubernetes.manifests.fields.permissions import list_bindings
-from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, list_ports, unmodelled
+from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, list_ports, read_settings, unmodelled
 from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -37,7 +37,13 @@ def is_closed(use: Use) -> object:
 @unmodelled()
 def lacks_dns(use: Use) -> object:
     """The NetworkPolicies of the input let the pod reach no DNS server."""
-    return _find_denying(use, "egress", use.version.by_ref[use.ref], None, [("UDP", port) for port in DNS_PORTS])
+    workload = use.version.by_ref[use.ref]
+    specs = [policy.value["spec"] for policy in _list_isolating(use.version, "egress", workload)]
+    is_sealed = all(spec.get("podSelector") and not spec.get("egress") for spec in specs)
+    addresses = HOST.finditer(read_settings(use.version, use.ref.namespace, use.pod))
+    if is_sealed and not any(address["marker"] or address["port"] for address in addresses):
+        return None  # Its own policy says that it calls nothing, as that of a database often does.
+    return _find_denying(use, "egress", workload, None, [("UDP", port) for port in DNS_PORTS])
 
 
 @unmodelled()

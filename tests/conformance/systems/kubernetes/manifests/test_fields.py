@@ -392,3 +392,8 @@ def test_a_volume_must_not_hide_the_folder_of_the_logs(path, gaps):
     server = mount({"emptyDir": {}}, mountPath=path)
     server["spec"]["template"]["spec"]["containers"][0]["image"] = "nginx:1"
     assert len(read_versions([server]).gaps) == gaps
+
+
+@pytest.mark.parametrize(("settings", "gaps"), [({}, 0), ({"URL": "https://example.com"}, 1)])
+def test_a_pod_that_calls_nothing_needs_no_dns(settings, gaps):
+    assert len(read_versions([web(env=variables(**settings)), policy(policyTypes=["Egress"])]).gaps) == gaps
