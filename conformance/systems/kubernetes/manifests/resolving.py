@@ -77,7 +77,7 @@ def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref,
                     resolution.missing.append(Missing(Reference(target), message, user=user, advice=advice))
                 else:
                     resolution.gaps.append(_make_gap(found, target, "the change starts to use it, and neither version has it"))
-            elif is_first and target not in proven and (similar := _find_similar(target, unused)):
+            elif is_first and target not in proven and (similar := _find_similar(found, target, unused)):
                 where = f" in the namespace {similar.namespace}" if similar.namespace != target.namespace else ""
                 resolution.gaps.append(_make_gap(found, target, f"the input has only the unused {similar}{where}"))
             elif not old and target.kind in SHIPPED and are_similar(target.name, user.name):
@@ -138,7 +138,7 @@ def _is_alike(one: Ref, other: Ref) -> bool:
     return one.kind == other.kind or (one.kind in SCALABLE and other.kind in SCALABLE)
 
 
-def _find_similar(target: Ref, unused: list[Ref]) -> Ref | None:
+def _find_similar(user: Found, target: Ref, unused: list[Ref]) -> Ref | None:
     """Return an object that may be meant: with a typo, a prefix or a suffix in its name, or of another namespace or kind."""
     for ref in unused:
         if ref.name == target.name and {ref.kind, target.kind} == {*SOURCES}:
@@ -148,7 +148,8 @@ def _find_similar(target: Ref, unused: list[Ref]) -> Ref | None:
         # An account or an autoscaler is written for the workloads beside it, whatever their names.
         if target.kind in ("ServiceAccount", *SCALABLE) or are_similar(ref.name, target.name):
             return ref
-        if ref.namespace == target.namespace and have_same_ending(ref.name, target.name):
+        is_templated = user.origin and user.origin.source
+        if is_templated and ref.namespace == target.namespace and have_same_ending(ref.name, target.name):
             return ref
     return None
 
