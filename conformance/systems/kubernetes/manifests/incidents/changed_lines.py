@@ -111,6 +111,11 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
         return Place(what, origin.file, origin.find_line(*field.keys), origin.foreign_source)
     if field.keys:
         return _choose_line(what, lines, _split(json.dumps([field.keys[-2:], field.value])), origin.file)
+    if field.value is not None and not origin.source:  # An overlay has added it, or has started to include its file.
+        own = [line for line in lines if line.file == origin.file]
+        if not own:
+            return _choose_line(what, lines, _split(origin.file), origin.file)
+        lines = own
     abbreviation = "".join(filter(str.isupper, field.ref.kind))
     return _choose_line(what, lines, _split(f"{field.ref.kind} {abbreviation} enabled create"), origin.file)
 
