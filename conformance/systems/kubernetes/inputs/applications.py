@@ -70,6 +70,8 @@ class Application:
     """Its objects besides those in `files`, if they have been rendered already."""
     neighbours: tuple[Manifest, ...] = ()
     """The objects of other applications in its cluster that bear on its pods."""
+    cluster_services: tuple[Ref, ...] = ()
+    """All Services of its cluster. One without a name stands for those of an application that is not rendered."""
     error: InvalidInput | None = None
     """Why it could not be rendered."""
     sources: tuple[Path, ...] = ()
@@ -79,7 +81,7 @@ class Application:
     upstream: tuple[Path, ...] = ()
     """The files and folders from which its owner was rendered."""
     absent_dependencies: tuple[Ref, ...] = ()
-    """The owners for which its owner waits, and which the repository does not deploy."""
+    """The objects that its owner needs, and that the repository does not deploy."""
     assumptions: tuple[str, ...] = ()
     undeployed: tuple[str, ...] = ()
     """The charts, kustomizations and folders around it that neither Flux nor Argo CD deploys."""

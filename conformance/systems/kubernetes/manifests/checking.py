@@ -33,7 +33,13 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_comman
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NOT_REPLACED
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, PSEUDO_PROPERTIES, Acceptance, read_annotations
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
+    EXTERNAL,
+    LEFT_OUT,
+    PSEUDO_PROPERTIES,
+    Acceptance,
+    read_annotations,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.base import Base, read_change
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
@@ -189,6 +195,7 @@ def _check_application(
         change=inputs.change,
         forbidden=tuple(dict.fromkeys(settings.forbid)),
         deployer=inputs.deployer,
+        has_invented_nodes=inputs.has_invented_nodes,
     )
     events = [*dict.fromkeys(settings.events)]
     finder = _create_finder(settings, limits, invariants, application, None if inputs.old is None else old, inputs)
@@ -283,7 +290,7 @@ def read_application(
         deployed=old.render(limits, None, settings.namespace) if old else (),
         nodes=Nodes(settings.nodes, settings.zones, settings.node_size),
         namespace=application.namespace or settings.namespace,
-        accepted=accepted,
+        accepted=[*accepted, *_declare_services(application)],
         resources=[kind.plural for invariant in invariants for kind in invariant.resolve(READABLE).kinds],
         is_strict=not settings.ignore_unknown_fields,
         kinds=settings.kinds,
@@ -297,6 +304,11 @@ def read_application(
         skipped.append(f"what neither Flux nor Argo CD deploys: {name_some(application.undeployed)}")
     assumptions = (*application.assumptions, *inputs.assumptions)
     return replace(inputs, application=application, assumptions=assumptions, not_modelled=(*inputs.not_modelled, *skipped))
+
+
+def _declare_services(application: Application) -> list[Acceptance]:
+    reason = "another application may deploy it"
+    return [Acceptance(EXTERNAL, reason, None, ref.kind, ref.namespace, ref.name or None) for ref in application.cluster_services]
 
 
 def _note_omitted(result: Result, text: str) -> Result:

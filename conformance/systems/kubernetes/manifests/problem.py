@@ -77,6 +77,7 @@ class Problem:
     """If given, only these nodes fail, and the caller has made sure that the control plane and its evictions survive that."""
     deployer: Deployer | None = None
     """Orders the release. Without one, all is applied concurrently, and hooks and CronJobs run only if a budget selects them."""
+    has_invented_nodes: bool = False
 
     def may_fail(self, node: str) -> bool:
         """Whether the loss of a node or of a zone may hit a node."""

@@ -90,6 +90,7 @@ class Inputs:
     gaps: tuple[Gap, ...] = ()
     inherited: Collection[Hashable] = ()
     """The keys of the gaps, and the owners that are left out, which the deployed version has equally."""
+    has_invented_nodes: bool = False
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
@@ -211,6 +212,7 @@ def read_inputs(
         deployer=deployer,
         gaps=current.gaps,
         inherited={*[gap.key for gap in former.gaps], *unchanged},
+        has_invented_nodes=not has_nodes,
     )
 
 

@@ -58,7 +58,7 @@ def review(
     if resolution.assumed:
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
     gaps = [*resolution.gaps, *find_rejections(new, deployer, decoder), *find_gaps(new, deployer)]
-    gaps += [*find_dead_ends(new), *find_unserved_routes(new), *find_near_misses(new)]
+    gaps += [*find_dead_ends(new, is_external), *find_unserved_routes(new), *find_near_misses(new)]
     if old and old is not new:
         gaps += find_withdrawals(old, new)
     return Review(

@@ -52,12 +52,15 @@ def share_objects(applications: Sequence[Application]) -> list[Application]:
                 offered.setdefault(ref.namespace, {})[ref] = manifest
     borrowed = [_find_neighbours(application, offered) for application in applications]
     lent = {ref for found in borrowed for ref in found}
+    services = [ref for objects in offered.values() for ref in objects if ref.kind == "Service"]
+    services += [Ref("Service", other.namespace, "") for other in applications if other.error and other.namespace]
     shared = []
     for application, found in zip(applications, borrowed, strict=True):
         own = application.manifests
         if own and not any(has_pods(manifest.value) for manifest in own):
             own = tuple(each for each in own if _refer(each, application) not in lent and each.value["kind"] not in LIMITS)
-        shared.append(replace(application, manifests=own, neighbours=tuple(map(_mark, found, found.values()))))
+        neighbours = tuple(map(_mark, found, found.values()))
+        shared.append(replace(application, manifests=own, neighbours=neighbours, cluster_services=tuple(services)))
     return shared
 
 

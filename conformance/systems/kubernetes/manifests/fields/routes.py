@@ -6,7 +6,7 @@ They have many schemas, but name their Service in few ways. It may come from els
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
@@ -33,13 +33,15 @@ class Backend(NamedTuple):
     port: object
 
 
-def find_dead_ends(version: AppVersion) -> Iterator[Gap]:
+def find_dead_ends(version: AppVersion, is_external: Callable[[Ref, Ref], bool]) -> Iterator[Gap]:
     """Yield a gap for each Service or port that an object names, and that the input should have but lacks."""
     for ref, manifest in version.unread.items():
         if "uid" in manifest.metadata:
             continue
         if ROUTING.search(ref.kind):
             for backend in list_backends(ref, manifest):
+                if backend.service not in version.by_ref and is_external(backend.service, ref):
+                    continue
                 if problem := _explain_backend(version, backend):
                     yield make_gap(ref, locate(manifest.origin, *backend.keys), problem)
         elif ref.kind == "ServiceMonitor" and (problem := _explain_monitor(version, ref, manifest)):
