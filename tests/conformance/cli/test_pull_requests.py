@@ -386,3 +386,20 @@ def test_a_chart_must_render_the_secret_that_it_names_after_its_workload(kind, v
     write({"web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}"})
     _, [result] = invoke("manifests web --event install")
     assert result["verdict"] == verdict
+
+
+@pytest.mark.parametrize(("text", "options", "code"), [(ALONE, "", 0), (ALONE, "--strict", 1), (WEB, "", 1)])
+def test_only_a_single_pod_may_wait_for_the_node_that_it_names(text, options, code):
+    write({"web.yaml": text + "      nodeSelector: {kubernetes.io/hostname: gpu}\n"})
+    assert invoke(f"manifests web.yaml --event drain --event node_loss --no-suggestions {options}")[0] == code
+
+
+@pytest.mark.parametrize(("name", "verdict"), [("other", "holds"), ("nothing", "unknown")])
+def test_a_route_may_lead_to_the_service_of_another_application(name, verdict):
+    owners = make_kustomization("web") + make_kustomization("other")
+    commit(
+        {"flux/all.yaml": owners, "web/web.yaml": BOTH, "other/a.yaml": make("Service", "other", spec={"ports": [{"port": 80}]})}
+    )
+    spec = {"defaultBackend": {"service": {"name": name, "port": {"number": 80}}}}
+    write({"web/route.yaml": make("Ingress", "web", apiVersion="networking.k8s.io/v1", spec=spec)})
+    assert [*verify().values()] == [verdict]

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import HOSTNAME
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -26,7 +27,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promi
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
-from kubeproof.impl.scheduler.framework import ObjectInfo
+from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
+from kubeproof.impl.scheduler.plugins.node_selectors import required_nodes
 from kubeproof.impl.scheduler.plugins.volume_matching import node_terms
 
 DOMAINS = {"node_loss": "node", "zone_loss": "zone"}
@@ -129,20 +131,34 @@ def excuse(inventory: Inventory, event: str, violation: Violation) -> Loss | Non
         return _excuse_restart(inventory, violation)
     if violation.property == "available":
         return _excuse_peers(inventory, violation)
-    if (event, violation.property) == ("drain", "pods_placed"):
-        return _excuse_local_volume(inventory, violation)
+    if violation.property == "pods_placed" and event in ("drain", *DOMAINS) and violation.message.endswith("stays pending"):
+        return _excuse_tied_pod(inventory, violation)
     return None
 
 
-def _excuse_local_volume(inventory: Inventory, violation: Violation) -> Loss | None:
-    """Return a loss if the only pod of a workload cannot leave a drained node, since its volume is there."""
+def _excuse_tied_pod(inventory: Inventory, violation: Violation) -> Loss | None:
+    """Return a loss if the only pod of a workload cannot leave its node: its volume is there, or it names that node.
+
+    A pod names a node for its hardware or its files. Only given nodes can show that another one would do.
+    """
     for workload in inventory.workloads:
         if workload.ref != violation.subject or workload.ref.kind not in REPLICATED or workload.count_replicas(()) != 1:
             continue
         is_local = any(_is_tied(inventory, number, ["node"]) for number in list_claims(inventory, workload))
-        if is_local and violation.message.endswith("stays pending"):
-            return Loss("pods_placed", workload.ref, "has a single pod, which waits while the node of its volume is cordoned")
+        is_pinned = inventory.problem.has_invented_nodes and _names_one_node(inventory.samples[workload][-1])
+        if is_local or is_pinned:
+            return Loss("pods_placed", workload.ref, "has a single pod, which is tied to one node, and waits while that is away")
     return None
+
+
+def _names_one_node(pod: PodInfo) -> bool:
+    selector = required_nodes(pod)
+    if selector is None:
+        return False
+    requirements = [*selector.labels.requirements]
+    if selector.terms and len(selector.terms) == 1:
+        requirements += selector.terms[0].labels.requirements
+    return any((term.key, term.operator, len(term.values)) == (HOSTNAME, "in", 1) for term in requirements)
 
 
 def _excuse_restart(inventory: Inventory, violation: Violation) -> Loss | None:
