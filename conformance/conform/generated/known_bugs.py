@@ -423,6 +423,24 @@ def release_of_terminating_pod_starts_no_sync(scene: Scene) -> bool:
     )
 
 
+@_known("job", see="generated-plans.md#a-job-counts-a-success-again-when-it-adopts-the-pod")
+def adopted_success_is_counted_again(scene: Scene) -> bool:
+    """A Job counts a succeeded pod again if its owner reference is removed, and completes too early."""
+    ended = [write for write in scene.history if write.kind == "pods" and at(write.new, "status", "phase") == "Succeeded"]
+    released = {(uid(write.new), controller(write.old)) for write in ended if controller(write.old) and not controller(write.new)}
+    return any(
+        (uid(write.new), controller(write.new)) in released for write in scene.writes if write.new and not controller(write.old)
+    )
+
+
+@_known("jobs_make_progress", see="generated-plans.md#a-suspended-job-cannot-finish")
+def suspended_job_lacks_start_time(scene: Scene) -> bool:
+    """A suspended Job whose end is decided does not finish, since the API server rejects that without a startTime."""
+    is_rejected = "startTime is required for finished job" in scene.errors
+    specs = [job["spec"] for job in scene.objects.all("jobs")]
+    return is_rejected and any(spec.get("suspend") and spec.get("completions") != 0 for spec in specs)
+
+
 @_known("ordinals_are_complete", see="generated-plans.md#a-statefulset-waits-for-its-backoff-when-a-name-becomes-free")
 def freed_name_starts_no_sync(scene: Scene) -> bool:
     """A StatefulSet waits for its backoff, of up to 1,000 s, after a foreign pod with the name of its own is removed."""

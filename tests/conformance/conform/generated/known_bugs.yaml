@@ -205,6 +205,17 @@ bugs:
   - delete Pod $oldest: {}
   - wait: 3
   - patch Pod $oldest: {metadata: {ownerReferences: null}}
+  suspended_job_lacks_start_time:
+  - job
+  - 1
+  - create Pod done: {metadata: {<<: *web, annotations: {kubeproof.io/behavior: succeeds}}, spec: &once {<<: *app, restartPolicy: Never}}
+  - create Job web: {spec: {<<: *workload, manualSelector: true, suspend: true, template: {metadata: *web, spec: *once}}}
+  adopted_success_is_counted_again:
+  - job
+  - 1
+  - create Job web: {spec: {completions: 2, parallelism: 2, template: {spec: {<<: *once, containers: [{name: app, image: pause}]}}}}
+  - patch Pod $oldest: {metadata: {annotations: {kubeproof.io/behavior: succeeds}}}
+  - patch Pod $oldest: {metadata: {ownerReferences: null}}
   adopted_pod_lacks_claim:
   - stateful-set
   - 1
