@@ -16,7 +16,7 @@ from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
 Reach = Literal["node", "zone", "two zones", "anywhere"]
 LOCAL = ("local", "hostpath", "lvm", "zfs")
 """Substrings of the names of provisioners whose volumes stay on one node."""
-NETWORKED = ("ceph", "rbd", "longhorn", "portworx")
+NETWORKED = ("ceph", "rbd", "longhorn", "portworx", "iscsi", "synology", "truenas", "qnap")
 """The same for volumes that can be attached to any node."""
 SHARED = ("nfs", "efs", "file", "smb")
 """The same for volumes that any node can use without attaching them."""

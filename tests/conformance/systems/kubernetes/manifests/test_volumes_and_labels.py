@@ -41,6 +41,7 @@ def test_only_an_attached_volume_blocks_a_surge(source, is_required):
     ("class_", "event", "is_stuck"),
     [
         (storage_class(GOOGLE), "drain", True),
+        (storage_class("csi.san.synology.com"), "drain", False),
         (storage_class(GOOGLE, parameters={"replication-type": "regional-pd"}), "drain", False),
         (storage_class(GOOGLE, "Immediate", parameters={"replication-type": "regional-pd"}), "drain", False),
         (storage_class(GOOGLE, parameters={"replication-type": "regional-pd"}), "drain,drain", True),
