@@ -403,3 +403,13 @@ def test_a_route_may_lead_to_the_service_of_another_application(name, verdict):
     spec = {"defaultBackend": {"service": {"name": name, "port": {"number": 80}}}}
     write({"web/route.yaml": make("Ingress", "web", apiVersion="networking.k8s.io/v1", spec=spec)})
     assert [*verify().values()] == [verdict]
+
+
+def test_an_application_that_no_longer_renders_prunes_nothing_of_others():
+    owners = make_kustomization("web") + make_kustomization("accounts")
+    user = WEB + "      serviceAccountName: shop\n"
+    commit({"flux/all.yaml": owners, "web/web.yaml": user, "accounts/shop.yaml": make("ServiceAccount", "shop")})
+    write({"accounts/shop.yaml": "kind: ServiceAccount\napiVersion: v1\nmetadata: ["})
+    assert [*verify().values()] == ["invalid"]
+    write({"accounts/shop.yaml": make("ServiceAccount", "other")})
+    assert [*verify().values()] == ["violated"]

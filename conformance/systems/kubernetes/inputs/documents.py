@@ -64,8 +64,8 @@ class Origin:
     """Whether the file is what the value was rendered from. Then all its fields count as written on `first_line`."""
     owner: str | None = None
     """The custom object for which the value stands."""
-    is_borrowed: bool = False
-    """Whether another application deploys the value, so that it exists independently of this release."""
+    lender: str | None = None
+    """The other application that deploys the value, so that it exists independently of this release."""
     unset_variables: tuple[str, ...] = ()
     """The variables in the value that Flux has replaced by nothing."""
 

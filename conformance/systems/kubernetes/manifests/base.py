@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import chdir, suppress
 from dataclasses import replace
 from difflib import SequenceMatcher
@@ -81,7 +81,7 @@ class Base:
         candidates = [old for entry in entries for old in self._render_entry(entry, limits)]
         versions: Versions = []
         awaited = {ref for old in candidates for ref in old.application.absent_dependencies}
-        for found in applications:
+        for found in _keep_lent_objects(applications, candidates):
             application = _require_dependencies(found, awaited)
             new = _render(application, settings, limits)
             # An entry that the pull request adds may name what the base has deployed already.
@@ -205,6 +205,23 @@ def _select_decisive(application: Application) -> object:
         return object()
     values = [each.value for each in sorted([*application.manifests, *application.neighbours], key=refer_to)]
     return application.namespace, [value for value in values if has_pods(value) or value["kind"] in (*POLICY_KINDS, "Service")]
+
+
+def _keep_lent_objects(applications: Sequence[Application], former: Sequence[_Rendering]) -> Iterator[Application]:
+    """Yield the applications with what they had from others that no longer render. A failed sync prunes nothing."""
+    broken = {application.name for application in applications if application.error}
+    by_name = {old.application.name: old.application for old in former}
+    for application in applications:
+        old = by_name.get(application.name)
+        manifests = (old.manifests or ()) if old else ()
+        lent = [manifest for manifest in manifests if manifest.origin.lender in broken]
+        if lent:
+            present = {
+                refer_to(manifest, application.namespace)
+                for manifest in (*application.neighbours, *(application.manifests or ()))
+            }
+            lent = [manifest for manifest in lent if refer_to(manifest, application.namespace) not in present]
+        yield replace(application, neighbours=(*application.neighbours, *lent))
 
 
 def _require_dependencies(application: Application, awaited: Collection[Ref]) -> Application:

@@ -156,4 +156,4 @@ def awaits_unused(claim: Found, version: AppVersion, deployer: Deployer) -> bool
 def _is_separate(provider: Manifest, user: Found) -> bool:
     """Whether an object comes from a cluster, from another application, or from a file beside a workload's chart."""
     is_beside_chart = bool(user.origin and user.origin.source and not provider.origin.source)
-    return "uid" in provider.metadata or provider.origin.is_borrowed or is_beside_chart
+    return "uid" in provider.metadata or provider.origin.lender is not None or is_beside_chart

@@ -49,7 +49,7 @@ def share_objects(applications: Sequence[Application]) -> list[Application]:
             is_hook = any(name.endswith("/hook") for name in get_mapping(manifest.metadata, "annotations"))
             is_relevant = ref.kind in LENT or any(find_made_secrets(ref, manifest.value))
             if is_relevant and not is_hook:
-                offered.setdefault(ref.namespace, {})[ref] = manifest
+                offered.setdefault(ref.namespace, {})[ref] = _mark(ref, manifest, application)
     borrowed = [_find_neighbours(application, offered) for application in applications]
     lent = {ref for found in borrowed for ref in found}
     services = [ref for objects in offered.values() for ref in objects if ref.kind == "Service"]
@@ -59,8 +59,7 @@ def share_objects(applications: Sequence[Application]) -> list[Application]:
         own = application.manifests
         if own and not any(has_pods(manifest.value) for manifest in own):
             own = tuple(each for each in own if _refer(each, application) not in lent and each.value["kind"] not in LIMITS)
-        neighbours = tuple(map(_mark, found, found.values()))
-        shared.append(replace(application, manifests=own, neighbours=neighbours, cluster_services=tuple(services)))
+        shared.append(replace(application, manifests=own, neighbours=tuple(found.values()), cluster_services=tuple(services)))
     return shared
 
 
@@ -69,10 +68,10 @@ def _refer(manifest: Manifest, application: Application) -> Ref:
     return ref._replace(namespace="") if ref.kind in GLOBAL else ref
 
 
-def _mark(ref: Ref, manifest: Manifest) -> Manifest:
+def _mark(ref: Ref, manifest: Manifest, lender: Application) -> Manifest:
     """Return an object with the namespace that its own application gives it."""
     metadata = manifest.metadata | ({"namespace": ref.namespace} if ref.namespace else {})
-    return Manifest(manifest.value | {"metadata": metadata}, replace(manifest.origin, is_borrowed=True))
+    return Manifest(manifest.value | {"metadata": metadata}, replace(manifest.origin, lender=lender.name))
 
 
 def _find_neighbours(application: Application, offered: dict[str, dict[Ref, Manifest]]) -> dict[Ref, Manifest]:

@@ -147,7 +147,7 @@ def awaits_later_job(use: Use) -> object:
 
 def _is_held_up(use: Use, other: Found) -> bool:
     """Whether an installation applies another object only after it has waited for this one."""
-    if other.origin and other.origin.is_borrowed:
+    if other.origin and other.origin.lender:
         return False
     own = list_steps(use.owner, use.deployer, "install")
     steps = list_steps(other.value, use.deployer, "install")

@@ -104,6 +104,6 @@ def deletes_claims(use: Use) -> object:
 def is_awaited_early(use: Use) -> object:
     """The deployer waits until it is bound before it creates its pods, which never ends if its class is WaitForFirstConsumer."""
     claim = use.version.by_ref[use.ref]
-    if claim.origin and claim.origin.is_borrowed:
+    if claim.origin and claim.origin.lender:
         return False
     return find_binding_mode(claim, use.version) is None and awaits_unused(claim, use.version, use.deployer)
