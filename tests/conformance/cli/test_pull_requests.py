@@ -413,3 +413,13 @@ def test_an_application_that_no_longer_renders_prunes_nothing_of_others():
     assert [*verify().values()] == ["invalid"]
     write({"accounts/shop.yaml": make("ServiceAccount", "other")})
     assert [*verify().values()] == ["violated"]
+
+
+@pytest.mark.parametrize(
+    ("text", "label", "verdict"), [(ALONE, "web", "holds"), (ALONE, "new", "violated"), (WEB, "web", "violated")]
+)
+def test_only_a_single_pod_may_get_another_kind_of_workload(text, label, verdict):
+    service = make("Service", "web", spec={"selector": {"app": "web"}, "ports": [{"port": 80}]})
+    commit(configure(events='"rollout"') | {"web.yaml": text + service})
+    write({"web.yaml": text.replace("Deployment", "StatefulSet").replace("app: web", f"app: {label}") + service})
+    assert verify() == {".": verdict}

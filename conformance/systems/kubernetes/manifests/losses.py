@@ -16,15 +16,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import HOSTNAME
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Relations, list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, generalize_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
@@ -130,7 +130,7 @@ def excuse(inventory: Inventory, event: str, violation: Violation) -> Loss | Non
     if (generalize_event(event), violation.property) == ("rollout", "budget_kept"):
         return _excuse_restart(inventory, violation)
     if violation.property == "available":
-        return _excuse_peers(inventory, violation)
+        return _excuse_peers(inventory, violation) or _excuse_conversion(inventory, event, violation)
     if violation.property == "pods_placed" and event in ("drain", *DOMAINS) and violation.message.endswith("stays pending"):
         return _excuse_tied_pod(inventory, violation)
     return None
@@ -159,6 +159,22 @@ def _names_one_node(pod: PodInfo) -> bool:
     if selector.terms and len(selector.terms) == 1:
         requirements += selector.terms[0].labels.requirements
     return any((term.key, term.operator, len(term.values)) == (HOSTNAME, "in", 1) for term in requirements)
+
+
+def _excuse_conversion(inventory: Inventory, event: str, violation: Violation) -> Loss | None:
+    """Return a loss if a change gives the only pod of a Service another kind of workload. No strategy avoids that gap."""
+    subject = violation.subject
+    if event != "rollout" or subject is None or subject not in inventory.reroutings or inventory.reroutings[subject].ports:
+        return None
+    [service] = [service for service in inventory.services if make_ref(service) == subject]
+    backends = {*Relations(inventory).find_backends()[subject]}
+    if service["spec"]["selector"] != inventory.old_selectors[subject] or len(backends) != 2:
+        return None
+    old, new = sorted(backends, key=lambda workload: workload.updated is not None)
+    is_converted = not old.updated and not new.installed and old.ref.kind != new.ref.kind
+    if is_converted and old.ref.kind in REPLICATED and old.count_replicas(()) == 1 and new.count_replicas(()):
+        return Loss("available", subject, f"has a single pod, which is deleted before that of {new.ref} is ready")
+    return None
 
 
 def _excuse_restart(inventory: Inventory, violation: Violation) -> Loss | None:
