@@ -427,7 +427,9 @@ def release_of_terminating_pod_starts_no_sync(scene: Scene) -> bool:
 def adopted_success_is_counted_again(scene: Scene) -> bool:
     """A Job counts a succeeded pod again if its owner reference is removed, and completes too early."""
     ended = [write for write in scene.history if write.kind == "pods" and at(write.new, "status", "phase") == "Succeeded"]
-    released = {(uid(write.new), controller(write.old)) for write in ended if controller(write.old) and not controller(write.new)}
+    released = {
+        (uid(write.value), controller(write.old)) for write in ended if controller(write.old) and not controller(write.new)
+    }
     return any(
         (uid(write.new), controller(write.new)) in released for write in scene.writes if write.new and not controller(write.old)
     )
