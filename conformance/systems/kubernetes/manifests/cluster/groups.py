@@ -1,8 +1,8 @@
 """Splits the workloads into independent groups, so that `kubeproof manifests` can search each group on its own.
 
 The state spaces of workloads multiply if they are searched together. Two workloads need that only if one can affect the other:
-through a common disruption budget, affinity or spreading, a host port, a volume, or a quota that may run out. The groups are
-the connected components of these links.
+through a common disruption budget, affinity or spreading, a host port, a volume that ties pods to nodes, or a quota that may
+run out. The groups are the connected components of these links.
 
 Node capacity links no workloads here. The search finds out whether it may run short (`capacity`).
 
@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.controllers.daemon_pods import GENERATION_LABEL
 from kubeproof.impl.controllers.job_pods import INDEX
@@ -227,7 +228,9 @@ class Relations:
         for number in list_claims(self._inventory, workload):
             claim = storage.claims[number]
             is_exclusive = claim.is_attached or "ReadWriteOncePod" in claim.object["spec"]["accessModes"]
-            if is_exclusive or claim.reach != "anywhere" or not workload.is_transient:
+            # The topologies of a class restrict only the first user of a claim.
+            is_restricted = storage.classes.get(storage_class(claim.object), {}).get("allowedTopologies")
+            if is_exclusive or claim.reach != "anywhere" or (is_restricted and not workload.is_transient):
                 yield "claim", number
             yield from [("volume", free["metadata"]["name"]) for free in storage.find_free_volumes(claim)]
 

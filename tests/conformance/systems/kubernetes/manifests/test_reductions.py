@@ -127,3 +127,12 @@ def test_capacity_joins_no_workloads_if_each_node_can_take_all_pods() -> None:
     exploration = explore(Problem((*b.nodes(6, cpu=48), *workloads)), ["rollout"])
     assert {*exploration.outcomes[0].properties.values()} == {"holds"}
     assert [len(each) for each in exploration.groups] == [1, 1, 1]
+
+
+@pytest.mark.parametrize(("mode", "sizes", "verdict"), [("ReadWriteMany", [1, 1], "holds"), ("ReadWriteOnce", [2], "violated")])
+def test_a_volume_that_all_nodes_can_share_joins_no_workloads(mode, sizes, verdict):
+    claim = b.namespaced("PersistentVolumeClaim", "data", accessModes=[mode], resources={"requests": {"storage": "1Gi"}})
+    pod = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+    exploration = explore(Problem((*b.nodes(2, 1), claim, *[b.workload(name, 1, pod=pod) for name in "ab"])), ["install"])
+    assert exploration.outcomes[0].properties["pods_placed"] == verdict
+    assert [*map(len, exploration.groups)] == sizes
