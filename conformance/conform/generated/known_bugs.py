@@ -351,6 +351,17 @@ def own_replica_set_is_unobserved(scene: Scene) -> bool:
     )
 
 
+@_known(
+    "claims_follow_the_policy",
+    see="generated-plans.md#a-statefulset-does-not-own-a-claim-that-its-cache-gets-late",
+    fix=Behaviour.OWN_WRITES_AWAITED,
+)
+def own_claim_is_unobserved(scene: Scene) -> bool:
+    """A claim that its StatefulSet observes only after the last sync gets no owner, despite the retention policy."""
+    unobserved = [earlier.key for earlier, _ in scene.list_unobserved() if earlier.replica and earlier.old is None]
+    return any(key.resource == "persistentvolumeclaims" and f"/{key.name}:" in scene.sentence for key in unobserved)
+
+
 @_known("budgets_show_the_allowance", "budgets_are_kept", see="disruption-budget-stale.md")
 def budget_keeps_relabelled_pod(scene: Scene) -> bool:
     """A disruption budget still counts a pod whose new labels it does not select, and may allow an eviction too many."""

@@ -216,6 +216,15 @@ bugs:
   - create Job web: {spec: {completions: 2, parallelism: 2, template: {spec: {<<: *once, containers: [{name: app, image: pause}]}}}}
   - patch Pod $oldest: {metadata: {annotations: {kubeproof.io/behavior: succeeds}}}
   - patch Pod $oldest: {metadata: {ownerReferences: null}}
+  own_claim_is_unobserved:
+  - stateful-set
+  - 1
+  - create StatefulSet web:
+      spec:
+        <<: *workload
+        persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}
+        volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]
+  - wait: 3
   adopted_pod_lacks_claim:
   - stateful-set
   - 1
