@@ -19,6 +19,8 @@ LARGE = """
     scheduler-place-given-away store-checkpoint-lost store-lease-revoked-apart store-ranges-dropped
 """
 """The controls of these are in the slow tier. A control visits all states, and a search with the bug ends at the violation."""
+DEEP = "raft-append-response-without-term raft-commit-older-term-by-counting raft-joint-conf-state-lost store-lease-revoked-apart"
+"""Even the search with the bug is long for these, so only the slow tier runs it."""
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # PySyncObj's journal leaves a file open.
@@ -32,7 +34,7 @@ def test_a_bug_is_found_with_a_silent_control(id_, tmp_path, monkeypatch):
     assert BUGS[id_].get_pinned_count() in (None, result.details["states"])
 
 
-@pytest.mark.parametrize("id_", LARGE.split())
+@pytest.mark.parametrize("id_", [id_ for id_ in LARGE.split() if id_ not in DEEP.split()])
 def test_a_bug_with_a_large_control_is_found(id_, tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     scenario = BUGS[id_]

@@ -158,7 +158,8 @@ def of_responses(lines: Lines) -> tuple[Legal, ...]:
     )
 
 
-@pytest.mark.parametrize(("seeds", "each"), [([1], 2), pytest.param(range(2, 4), 10, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize(("seeds", "each"), [([1], 2), (range(2, 4), 10)])
 def test_edits(tmp_path: Path, seeds: list[int], each: int) -> None:
     for seed in seeds:
         lines = report_of(seed, 30)

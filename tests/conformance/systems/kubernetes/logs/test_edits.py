@@ -83,6 +83,7 @@ def report(names, count, table):
     assert not ", ".join(sorted({name for name in names if not reason_for(name, table)}))
 
 
+@pytest.mark.slow
 def test_edits_of_all_kinds_of_logs():
     files = story().files()
     names, count = undetected(files, list(edits(files, Random(1), lines_of_a_kind=2)))
