@@ -55,9 +55,8 @@ class Acceptance(NamedTuple):
         """Whether it accepts a violation that concerns these objects."""
         wanted = self.kind, self.namespace, self.name
         is_meant = any(map(self._matches, refs))
-        return (
-            self.property == property_ and self.event in (None, event, generalize_event(event)) and (is_meant or not any(wanted))
-        )
+        is_in_event = self.event in (None, event, generalize_event(event))
+        return self.property == property_ and is_in_event and (is_meant or not any(wanted))
 
     def _matches(self, ref: Ref) -> bool:
         is_of_kind = self.kind is None or self.kind.lower() == ref.kind.lower()

@@ -95,7 +95,7 @@ def parse_event(text: str) -> tuple[Stage, ...]:
 
 
 def generalize_event(event: str) -> str:
-    """Return an event without what only says from which version it starts."""
+    """Return an event with rollout in the place of next_rollout. They take the same steps, from different versions."""
     return event.replace("next_rollout", "rollout")
 
 
