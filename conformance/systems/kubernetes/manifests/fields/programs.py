@@ -229,8 +229,9 @@ def needs_root(use: Use) -> object:
         return True
     if context.get("privileged") and not is_non_root(container):
         return False
-    # A user may give its own files to itself.
-    line = re.sub(rf"chown (?:-\w+ )*{context.get('runAsUser') or '(?!)'}\b", "", line)
+    # A user may chown to itself what it has just created, but not a volume, which belongs to root.
+    if context.get("runAsUser") and re.search(r"\b(?:cp|cat|touch) ", line.partition("chown ")[0]):
+        line = re.sub(rf"chown {context['runAsUser']}\b", "", line)
     held = set() if is_non_root(container) else list_capabilities(container)
     return "||" not in line and any(command in line and name not in held for command, name in PRIVILEGED.items())
 

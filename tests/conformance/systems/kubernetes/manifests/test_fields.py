@@ -192,7 +192,7 @@ CASES = {
     services.selects_other_role: (["work"], [], lambda x: [web(), web(args=x) | {"metadata": {"name": "other"}}, service()]),
     programs.probes_without_tls: (443, 80, lambda x: [web(readinessProbe=probe(x))]),
     programs.outlasts_grace_period: ("60", "6", lambda x: [web(lifecycle={"preStop": {"exec": {"command": ["sleep", x]}}})]),
-    programs.needs_root: (1, 0, lambda x: [task({}, command=["chown", "2", "a"], securityContext={"runAsUser": x})]),
+    programs.needs_root: (1, 0, lambda x: [task({}, command=["chown", "1", "a"], securityContext={"runAsUser": x})]),
     programs.binds_privileged_port: (80, 8080, lambda x: [web(ports=[{"containerPort": x}], securityContext={"runAsUser": 1})]),
     files.writes_read_only_path: (True, False, lambda x: [mount(CLAIMED, main={"args": ["--data-dir=/data/a"]}, readOnly=x)]),
     files.lacks_named_file: ("/data/a.yaml", "/etc/a.yaml", lambda x: [SETTINGS, mount(CONFIGURED, main={"args": [x]})]),
@@ -383,8 +383,9 @@ def test_a_variable_of_flux_is_unset_without_a_value_a_default_or_an_escape():
     assert list_unset("${a} ${b} $${c} ${d:=1} $e", ["a"]) == ("b",)
 
 
-def test_a_user_needs_no_capability_to_keep_its_files():
-    assert not read_versions([task({}, command=["chown", "7:7", "a"], securityContext={"runAsUser": 7})]).gaps
+@pytest.mark.parametrize(("script", "gaps"), [("cp a b; chown 7:7 b", 0), ("chown 7:7 b", 1), ("cp a b/; chown -R 7 b", 1)])
+def test_a_user_may_chown_only_the_files_that_it_has_created(script, gaps):
+    assert len(read_versions([task({}, command=["sh", "-c", script], securityContext={"runAsUser": 7})]).gaps) == gaps
 
 
 @pytest.mark.parametrize(("path", "gaps"), [("/var/log", 1), ("/var/log/nginx", 0)])
