@@ -423,3 +423,10 @@ def test_only_a_single_pod_may_get_another_kind_of_workload(text, label, verdict
     commit(configure(events='"rollout"') | {"web.yaml": text + service})
     write({"web.yaml": text.replace("Deployment", "StatefulSet").replace("app: web", f"app: {label}") + service})
     assert verify() == {".": verdict}
+
+
+def test_an_application_that_is_not_rendered_excuses_no_route():
+    commit({"argo/all.yaml": make_application("web") + make_application("absent"), "web/web.yaml": BOTH})
+    spec = {"defaultBackend": {"service": {"name": "wbe", "port": {"number": 80}}}}
+    write({"web/route.yaml": make("Ingress", "web", apiVersion="networking.k8s.io/v1", spec=spec)})
+    assert [*verify().values()] == ["unknown"]

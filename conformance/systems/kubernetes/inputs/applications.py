@@ -71,7 +71,7 @@ class Application:
     neighbours: tuple[Manifest, ...] = ()
     """The objects of other applications in its cluster that bear on its pods."""
     cluster_services: tuple[Ref, ...] = ()
-    """All Services of its cluster. One without a name stands for those of an application that is not rendered."""
+    """The Services of all rendered applications in its cluster."""
     error: InvalidInput | None = None
     """Why it could not be rendered."""
     sources: tuple[Path, ...] = ()

@@ -307,8 +307,8 @@ def read_application(
 
 
 def _declare_services(application: Application) -> list[Acceptance]:
-    reason = "another application may deploy it"
-    return [Acceptance(EXTERNAL, reason, None, ref.kind, ref.namespace, ref.name or None) for ref in application.cluster_services]
+    reason = "another application deploys it"
+    return [Acceptance(EXTERNAL, reason, None, *ref) for ref in application.cluster_services]
 
 
 def _note_omitted(result: Result, text: str) -> Result:

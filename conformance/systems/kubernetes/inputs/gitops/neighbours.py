@@ -53,7 +53,6 @@ def share_objects(applications: Sequence[Application]) -> list[Application]:
     borrowed = [_find_neighbours(application, offered) for application in applications]
     lent = {ref for found in borrowed for ref in found}
     services = [ref for objects in offered.values() for ref in objects if ref.kind == "Service"]
-    services += [Ref("Service", other.namespace, "") for other in applications if other.error and other.namespace]
     shared = []
     for application, found in zip(applications, borrowed, strict=True):
         own = application.manifests
