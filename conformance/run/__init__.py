@@ -3,8 +3,8 @@
 - Traces: run.py reads and writes a Run, kubeproof's own trace file. ndjson.py, packed.py and log_lines.py read JSON Lines, also
   compressed or inside other logs. format.py is the interface of trace checkers. simulation.py and difference.py serve
   simulations and their replay.
-- Results: verdict.py, details/ and properties.py. names.py and configuration.py word mistakes in the input, and
-  internal_errors.py our own.
+- Results: engines report findings.py and gaps.py, from which decision.py derives the Result of verdict.py, with its details/ and
+  properties.py. names.py and configuration.py word mistakes in the input, and internal_errors.py our own.
 - The process: limits.py, children.py, collector.py, terminal.py, platforms.py and extras.py.
 - The disk: files.py, cache.py, compiling.py and unfinished.py.
 """

@@ -17,6 +17,8 @@ from typing import Self, TypeVar
 import msgspec
 from msgspec import UNSET, Struct, StructMeta, UnsetType, structs
 
+from kubeproof.conformance.run.gaps import Gap
+
 
 class Verdict(StrEnum):
     """The verdict on an input. There are four, so that neither a limit nor broken input can be taken for a pass."""
@@ -83,6 +85,8 @@ class Result:
     """The time that it took: wall time, or for proofs the solver's time."""
     details: Details = field(default_factory=Details)
     """The fields that this kind adds. A mapping of JSON values is converted to the type of the kind."""
+    gaps: tuple[Gap, ...] = ()
+    """What is missing of the work. `--json` has the reasons in the message and in `not_judged`."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.details, Details):

@@ -78,7 +78,7 @@ def run(command, arguments, *paths):
 def validate(printed):
     """Check a result against the schema, and return its details, which must survive JSON and pickling."""
     VALIDATOR.validate(printed)
-    fields = {name: value for name, value in printed.items() if name not in Result.__dataclass_fields__}
+    fields = {name: value for name, value in printed.items() if name not in Result.__dataclass_fields__.keys() - {"gaps"}}
     details = pickle.loads(pickle.dumps(read_details(printed["kind"], fields)))
     assert dict(details) == fields
     return details

@@ -1,0 +1,125 @@
+"""The one place where verdicts are derived, for every command.
+
+An engine keeps an Account of what it has checked, found and missed, and `decide` turns that into the verdict of each property and
+of the whole. So no engine can forget that a limit is no pass, or that `holds` needs a comparison that could have failed.
+tests/test_verdict_rule.py forbids all other code to produce a verdict, except `invalid`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
+
+
+@dataclass(slots=True)
+class Account:
+    """What an engine reports about one input."""
+
+    checked: list[str] = field(default_factory=list)
+    """The properties with work that has succeeded: at least one comparison that could have failed."""
+    findings: list[AnyFinding] = field(default_factory=list)
+    """The findings, also those with an excuse, the main one first."""
+    gaps: list[Gap] = field(default_factory=list)
+    outside: dict[str, str] = field(default_factory=dict)
+    """The properties that lie outside the claim for this input, each with the reason. They never hold, and fail nothing."""
+
+    def extend(self, other: Account) -> None:
+        """Add the account of further work on the same input."""
+        self.checked += other.checked
+        self.findings += other.findings
+        self.gaps += other.gaps
+        self.outside |= other.outside
+
+
+class Decision(NamedTuple):
+    """The verdicts that follow from an account. `violations` are its findings without an excuse."""
+
+    verdict: Verdict
+    properties: dict[str, Verdict]
+    not_judged: dict[str, str]
+    violations: list[AnyFinding]
+    gaps: tuple[Gap, ...]
+
+    def explain(self) -> str:
+        """Return why the input does not hold, or "" if it does."""
+        if self.violations:
+            return self.violations[0].message
+        causes = [gap for gap in self.gaps if gap.kind is not GapKind.STOPPED] or self.gaps
+        return "; ".join(dict.fromkeys(gap.reason for gap in causes))
+
+    def make_result(
+        self, subject: str, kind: str, details: Details | None = None, *, message: str | None = None, seconds: float = 0.0
+    ) -> Result:
+        """Return the result, with the verdict of each property in its details. The default message is that of `explain`."""
+        result = self.make_summary(subject, kind, details, message=message, seconds=seconds)
+        return replace(result, details=result.details | Details(properties=self.properties, not_judged=self.not_judged))
+
+    def make_summary(
+        self, subject: str, kind: str, details: Details | None = None, *, message: str | None = None, seconds: float = 0.0
+    ) -> Result:
+        """Return a result of a kind that lists no properties."""
+        violated = next((finding.property for finding in self.violations if finding.property), None)
+        if message is None:
+            message = self.explain()
+        if details is None:
+            details = Details()
+        return Result(subject, kind, self.verdict, violated, message, seconds, details, self.gaps)
+
+
+def decide(account: Account) -> Decision:
+    """Derive all verdicts. Each paragraph overrides those before it, so a property holds only if nothing else applies."""
+    properties = dict.fromkeys(account.checked, Verdict.HOLDS)
+
+    # A property that the release is known to violate is not guaranteed. One whose findings the user accepts is unaffected.
+    reasons = dict(account.outside)
+    for finding in account.findings:
+        if finding.excuse and finding.excuse.cause:
+            reasons.setdefault(finding.property, f"the release does not guarantee it: {finding.excuse.effect}")
+    for name in reasons:
+        properties.pop(name, None)
+
+    checked = tuple(properties)
+    for gap in reversed(account.gaps):
+        for name in checked if gap.properties is None else gap.properties:
+            reasons[name] = gap.reason
+            if gap.kind in (GapKind.STOPPED, GapKind.UNCHECKED):
+                properties.pop(name, None)
+            else:
+                properties[name] = Verdict.UNKNOWN
+
+    violations = [finding for finding in account.findings if finding.excuse is None]
+    for finding in violations:
+        properties[finding.property] = Verdict.VIOLATED
+        reasons.pop(finding.property, None)
+
+    gaps = tuple(account.gaps)
+    if violations:
+        verdict = Verdict.VIOLATED
+    elif gaps:
+        verdict = Verdict.UNKNOWN
+    elif properties:
+        verdict = Verdict.HOLDS
+    else:
+        verdict = Verdict.UNKNOWN
+        lacking = "; ".join(dict.fromkeys(reasons.values())) or "there is nothing that a property is about"
+        gaps = (Gap(GapKind.UNCHECKED, shortened(f"no property was checked: {lacking}")),)
+    return Decision(verdict, properties, reasons, violations, gaps)
+
+
+def report_gap(subject: str, kind: str, gap: Gap, details: Details | None = None, *, seconds: float = 0.0) -> Result:
+    """Return the result of an input of which nothing could be checked."""
+    return decide(Account(gaps=[gap])).make_summary(subject, kind, details, seconds=seconds)
+
+
+def account_for(result: Result, name: str) -> Account:
+    """Return a finished result as the work on the property `name` of a larger result."""
+    if result.verdict is Verdict.HOLDS:
+        return Account(checked=[name])
+    if result.verdict is Verdict.VIOLATED:
+        return Account(findings=[Finding(name, result.message)])
+    gaps = result.gaps or (Gap(GapKind.UNREAD, result.message),)
+    return Account(gaps=[gap._replace(properties=(name,)) for gap in gaps])

@@ -1,0 +1,39 @@
+"""Defines the Gap: a part of a command's claim that was not read, run or settled.
+
+A gap makes the properties that it could change `unknown` (decision.py). What lies outside the claim, such as a property that a
+log of this level cannot show, is no gap.
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import NamedTuple
+
+
+class GapKind(StrEnum):
+    """Why a part of the work is missing."""
+
+    LIMIT = "limit"
+    """A limit of time, memory or size was reached."""
+    UNREAD = "unread"
+    """A part of the input was not read, or is not modelled."""
+    FAILED_WORK = "failed-work"
+    """A worker was lost, a fault was not triggered, or a phase had no success."""
+    UNSETTLED = "unsettled"
+    """Something looks wrong, and the engine can neither confirm nor refute it."""
+    UNCHECKED = "unchecked"
+    """No property was checked, or not one that the user requires."""
+    STOPPED = "stopped"
+    """The engine stopped at a finding or at another gap, before it came to these properties."""
+    INTERNAL_ERROR = "internal-error"
+    """kubeproof has a bug."""
+
+
+class Gap(NamedTuple):
+    """Something within the claim that was not checked. A result with a gap never holds."""
+
+    kind: GapKind
+    reason: str
+    """What is missing and what to do about it, for output only."""
+    properties: tuple[str, ...] | None = None
+    """The properties that it could change. None stands for all that were checked."""
