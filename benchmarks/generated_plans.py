@@ -29,7 +29,7 @@ def measure_component(component: Component, generation: Generation) -> None:
         effects = [hazard.effect for hazard in trial.hazards.values()]
         if suspicion := trial.suspicion:
             moves = " ".join(move.name for move in suspicion.run.plan.moves)
-            effects.append(f"{'' if suspicion.is_confirmed else 'not confirmed: '}{suspicion.finding.effect} ({moves})")
+            effects.append(f"{'' if suspicion.is_confirmed else 'not confirmed: '}{suspicion.finding.message} ({moves})")
         if len(campaign.trials) % REPORT_EVERY == 0:
             effects.append(describe_rate(campaign))
         for effect in effects:

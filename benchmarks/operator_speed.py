@@ -123,7 +123,7 @@ def alarms(file: str, command: Sequence[str], options: Options, count: int) -> i
             findings, _ = oracles.check(outcome.record, outcome.broken)
             if findings or outcome.record.ending.reason != "completed":
                 found += 1
-                print(f"alarm: {findings[0].effect if findings else outcome.record.ending.message}", flush=True)
+                print(f"alarm: {findings[0].message if findings else outcome.record.ending.message}", flush=True)
             if (done := done + 1) % 100 == 0 or done == count:
                 print(f"{found} alarms in {done} comparisons of runs without a fault; {repeated} were repeated", flush=True)
     return found

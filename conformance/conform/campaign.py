@@ -21,12 +21,13 @@ from kubeproof.conformance.conform.survey import select_for_survey
 from kubeproof.conformance.conform.tester import ComponentTester, list_findings
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
+from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
-from kubeproof.conformance.operators.oracles import Finding, list_triggered_faults
+from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan, read_hazards
 from kubeproof.conformance.operators.tester import Comparison, Outcome
 from kubeproof.conformance.run.limits import Limits
@@ -96,12 +97,12 @@ class ComponentCampaign(Campaign):
             self.comparisons[entry.case] = outcome.comparison
         super()._decide(entry, outcome, is_replay=is_replay)
 
-    def _check_outcome(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+    def _check_outcome(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
         record = outcome.record
         findings = [] if is_starved(record) else list_findings(record, outcome.broken)
         faults = list_triggered_faults(record)
         if faults:
-            findings = [finding for finding in findings if finding.id not in self._find_ids_without_faults()]
+            findings = [finding for finding in findings if identify(finding) not in self._find_ids_without_faults()]
         known = [
             finding
             for finding in findings
@@ -118,9 +119,9 @@ class ComponentCampaign(Campaign):
     def _find_ids_without_faults(self) -> set[str]:
         """Return the ids of the findings that occur without any fault. They are reported once, and not for each test."""
         entries = [entry for entry in self.ledger.list_with_status(Status.CONFIRMED) if not entry.case.faults]
-        return {finding.id for entry in entries if entry.failure for finding in entry.failure.findings}
+        return {identify(finding) for entry in entries if entry.failure for finding in entry.failure.findings}
 
-    def _spoils_tests(self, finding: Finding) -> bool:  # noqa: ARG002
+    def _spoils_tests(self, finding: Effect) -> bool:  # noqa: ARG002
         return False
 
     def _make_resume_key(self) -> object:

@@ -17,10 +17,10 @@ from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.conform.versions import has_reference
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
+from kubeproof.conformance.operators.effects import Effect, make_effect
 from kubeproof.conformance.operators.groups import describe_write
 from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.oracles import (
-    Finding,
     check_ending,
     list_rule_findings,
     list_triggered_faults,
@@ -126,21 +126,21 @@ def add_refinement(record: Record, setup: Mapping[Key, Object], replaces: Sequen
     )
 
 
-def list_findings(record: Record, broken: Mapping[str, int]) -> list[Finding]:
+def list_findings(record: Record, broken: Mapping[str, int]) -> list[Effect]:
     """Return what is wrong in a test. Equal end states are not demanded: either of two pods may get the last node."""
     found = [*(_explain(record, name, step) for name, step in broken.items()), *list_rule_findings(record), *check_ending(record)]
     if record.ending.reason == "step-rejected":
-        found.append(Finding.of(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.ending.message, record.ending.step))
+        found.append(make_effect(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.ending.message, record.ending.step))
     return found
 
 
-def _explain(record: Record, name: str, step: int) -> Finding:
+def _explain(record: Record, name: str, step: int) -> Effect:
     finding = make_invariant_finding(name, step)
     for entry in record.timeline:
         if (entry.kind, entry.text) == ("violation", _state_violation(name)):
             write = describe_write(record.writes[entry.position - 1], record)
-            return finding._replace(effect=f"{finding.effect}, when {write.text}")
-    return finding._replace(effect=f"the invariant {name} is not met once step {step} has converged")
+            return finding._replace(message=f"{finding.message}, when {write.text}")
+    return finding._replace(message=f"the invariant {name} is not met once step {step} has converged")
 
 
 def _state_violation(name: str) -> str:

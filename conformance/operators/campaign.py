@@ -24,12 +24,13 @@ from itertools import count
 from pathlib import Path
 from zlib import crc32
 
+from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import DETOURS, LASTING_ERRORS, ORDERS, Fault, OperatorTest, Order
 from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.operators.oracles import Finding, format_denied_request, list_triggered_faults
+from kubeproof.conformance.operators.oracles import format_denied_request, list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import find_acceptance
 from kubeproof.conformance.operators.reference import Reference
@@ -125,7 +126,7 @@ class Campaign(ABC):
         """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
         by_order = self._learn()
         self._run_until_decided()
-        findings: list[Finding] = []
+        findings: list[Effect] = []
         for entry in self.ledger.list_with_status(Status.CONFIRMED):
             if entry.failure:
                 findings += entry.failure.findings
@@ -143,27 +144,27 @@ class Campaign(ABC):
     def build_replay_command(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
 
-    def list_doubts(self) -> list[Finding]:
+    def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
         return []
 
     # ---- oracles
 
     @abstractmethod
-    def _check_outcome(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+    def _check_outcome(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
         """Apply the oracles. Return the findings that are not accepted, and the summary to keep if there are none."""
 
     @abstractmethod
-    def _spoils_tests(self, finding: Finding) -> bool:
+    def _spoils_tests(self, finding: Effect) -> bool:
         """Whether this finding in a fault-free run makes the tests with faults meaningless."""
 
-    def _split_accepted(self, findings: Sequence[Finding], record: Record) -> tuple[list[Finding], list[tuple[str, str]]]:
+    def _split_accepted(self, findings: Sequence[Effect], record: Record) -> tuple[list[Effect], list[tuple[str, str]]]:
         """Return the findings that the plan does not accept in this test, and for the others its entry and the effect."""
         reported = []
         accepted = {}
         for finding in findings:
-            if entry := find_acceptance(self.plan.accepted, finding.id, list_triggered_faults(record)):
-                accepted[entry] = finding.effect
+            if entry := find_acceptance(self.plan.accepted, identify(finding), list_triggered_faults(record)):
+                accepted[entry] = finding.message
             else:
                 reported.append(finding)
         return reported, [*accepted.items()]

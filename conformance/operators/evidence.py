@@ -9,9 +9,15 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.operators.effects import Effect, make_effect
 from kubeproof.conformance.operators.harness.inputs import READS, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record
-from kubeproof.conformance.operators.oracles import Finding
+from kubeproof.conformance.operators.properties import (
+    KEEPS_FAILING,
+    NEVER_ACTS,
+    NEVER_DELETED,
+    STAYS_FAILED,
+)
 from kubeproof.conformance.operators.states import Normaliser
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, finalizers, is_deleted
@@ -19,10 +25,6 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
-NEVER_ACTS = "never_acts"
-KEEPS_FAILING = "keeps_failing"
-STAYS_FAILED = "stays_failed"
-NEVER_DELETED = "never_deleted"
 BUILT_IN_GROUPS = frozenset(kind.group for kind in KINDS)
 FAILURES_MIN = 3
 MALFORMED = (400, 422)
@@ -51,7 +53,7 @@ def list_active_steps(record: Record) -> set[int]:
     return written | {request.point.step for request in record.requests if request.point.verb not in READS}
 
 
-def find_ignored_steps(steps: Sequence[Step], record: Record) -> Iterator[Finding]:
+def find_ignored_steps(steps: Sequence[Step], record: Record) -> Iterator[Effect]:
     """Yield a finding for each step that is meant for the operator, and on which it does not act."""
     active = list_active_steps(record)
     reacts_to = {(step.target, _is_creation(number, record)) for number, step in enumerate(steps, 1) if number in active}
@@ -70,14 +72,16 @@ def find_ignored_steps(steps: Sequence[Step], record: Record) -> Iterator[Findin
         if is_ignored:
             kind, _, name = step.target
             action = f"{step.verb} {kind} {name}".strip()
-            yield Finding.of(NEVER_ACTS, [action], f"the operator does not act on step {number} ({action})", number)
+            yield make_effect(
+                NEVER_ACTS, [action], f"the operator does not act on step {number} ({action})", number, names=[f"{kind} {name}"]
+            )
 
 
 def _is_creation(step: int, record: Record) -> bool:
     return any((write.step, write.actor) == (step, USER) and not write.old for write in record.writes)
 
 
-def find_failing_requests(record: Record) -> Iterator[Finding]:
+def find_failing_requests(record: Record) -> Iterator[Effect]:
     """Yield a finding for each request that still fails when its step has converged."""
     for failed in record.failed_requests:
         is_last = all(write.actor == OPERATOR or write.step > failed.step for write in record.writes[failed.position :])
@@ -85,20 +89,21 @@ def find_failing_requests(record: Record) -> Iterator[Finding]:
         if failed.code in MALFORMED or lacks_namespace_or_kind or (is_last and failed.attempts >= FAILURES_MIN):
             effect = f"`{failed.request}` keeps failing in step {failed.step}: {failed.code} {shortened(failed.message)}"
             verb_and_resource = failed.request.split()[:2]
-            yield Finding.of(KEEPS_FAILING, verb_and_resource, effect, failed.step)
+            yield make_effect(KEEPS_FAILING, verb_and_resource, effect, failed.step)
 
 
-def find_unfinished_deletions(record: Record, normaliser: Normaliser) -> Iterator[Finding]:
+def find_unfinished_deletions(record: Record, normaliser: Normaliser) -> Iterator[Effect]:
     """Yield a finding if objects are still being deleted after the last step."""
     stuck = [value for value in (record.states[-1] or {}).values() if value and is_deleted(value)]
     if stuck:
         cause = next(filter(finalizers, stuck), stuck[0])
         name = normaliser.normalise_name(cause)
         reason = f": it keeps the finalizer {join_with_and(finalizers(cause))}" if finalizers(cause) else ""
-        yield Finding.of(NEVER_DELETED, map(normaliser.normalise_name, stuck), f"the deletion of {name} does not finish{reason}")
+        names = [*map(normaliser.normalise_name, stuck)]
+        yield make_effect(NEVER_DELETED, names, f"the deletion of {name} does not finish{reason}", names=names)
 
 
-def find_failed_conditions(versions: Sequence[Object], name: str) -> Iterator[Finding]:
+def find_failed_conditions(versions: Sequence[Object], name: str) -> Iterator[Effect]:
     """Yield a finding for each condition that stays failed. `versions` are those of one object after each step."""
     history = [condition for value in versions for condition in _list_conditions(value)]
     for condition in filter(_is_failed, _list_conditions(versions[-1])):
@@ -108,7 +113,7 @@ def find_failed_conditions(versions: Sequence[Object], name: str) -> Iterator[Fi
             continue  # The step may have been meant to stop the object.
         if was_healthy or type_ != "Ready":  # Plans accept the remaining case as `never_ready`.
             effect = f"the condition {type_} of {name} stays {describe_condition(condition)}"
-            yield Finding.of(STAYS_FAILED, [name, type_], effect)
+            yield make_effect(STAYS_FAILED, [name, type_], effect, names=[name])
 
 
 def describe_condition(condition: Object) -> str:

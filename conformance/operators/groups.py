@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import groupby
 
+from kubeproof.conformance.operators.effects import identify, read_signature
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import NEEDING_REPAIR, Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, USER, Record, RecordedWrite
@@ -55,7 +56,9 @@ def _are_related(one: Entry, other: Entry) -> bool:
         return False
     first = one.failure.findings[0]
     second = other.failure.findings[0]
-    if first.property == second.property and (first.signature <= second.signature or second.signature <= first.signature):
+    if first.property == second.property and (
+        read_signature(first) <= read_signature(second) or read_signature(second) <= read_signature(first)
+    ):
         return True
     sorts = [[*map(_classify_fault, entry.case.faults)] for entry in (one, other)]
     return bool(sorts[0]) and all(sorts[0]) and sorts[0] == sorts[1]
@@ -73,19 +76,19 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
     first = find_simplest(members)
     assert first.failure
     record, _, (finding, *others) = first.failure
-    differences = next((candidate.differences for candidate in (finding, *others) if candidate.differences), ())
+    differences = next((candidate.evidence for candidate in (finding, *others) if candidate.evidence), ())
     events = [*merge_timeline(record)]
-    if finding.step is not None and finding.differences:  # What follows a wrong state does not explain it.
+    if finding.step is not None and finding.evidence:  # What follows a wrong state does not explain it.
         events = [event for event in events if event.step <= finding.step]
     start = next((number for number, event in enumerate(events) if event.kind == "fault"), 0)
     log = [event.text for event in events[start:] if event.kind == "log"]
     if not log:
         log = [event.text for event in events if event.kind == "log"]
     return FailureGroup(
-        id=finding.id,
+        id=identify(finding),
         verdict=Verdict.VIOLATED if first.status is Status.CONFIRMED else Verdict.UNKNOWN,
         property=finding.property,
-        effect=finding.effect,
+        effect=finding.message,
         step=finding.step,
         fault=", then ".join(describe(fault, record.kinds, record.title) for fault in first.case.faults) or None,
         faults=[str(entry.case) for entry in (first, *(member for member in members if member is not first))],
@@ -95,7 +98,7 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
             for event in _trim_around_fault([event for event in events if event.kind not in ("log", "stub", "cluster")])
         ],
         diff=[*format_diff(differences)][:DIFF_LINES_MAX],
-        also=[other.effect for other in others],
+        also=[other.message for other in others],
         denied=sorted({*map(format_denied_request, record.denied)}),
         log=log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
         timeline=[*_trim_around_fault(events)],

@@ -14,19 +14,21 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators import evidence
+from kubeproof.conformance.operators.effects import Effect, identify, make_effect
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record
 from kubeproof.conformance.operators.harness.server import only_updates_times
 from kubeproof.conformance.operators.observation import Observer, get_written_object
-from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.operators.plan import Plan
+from kubeproof.conformance.operators.properties import (
+    NEVER_CALLED,
+    NEVER_CONNECTS,
+    NEVER_READY,
+)
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import Normaliser
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.impl.apiserver.strategy import Object
 
-NEVER_READY = "never_ready"
-NEVER_CONNECTS = "never_connects"
-NEVER_CALLED = "never_called"
 READY_COLUMN = re.compile(r"""conditions\[\?\(@\.type *== *["']Ready["']\)\]""")
 CONNECTION_FAILURE = re.compile(
     r"connection (refused|timed out)|no route to host|(network|host) is unreachable|dial (tcp|udp)\b.*(timeout|lookup)"
@@ -40,10 +42,10 @@ HOW_TO_CONNECT = "serve its address with --stub, or allow --network host"
 EARLY_PHASES = frozenset({"pending", "creating", "provisioning", "initializing", "starting", "failed", "error"})
 
 
-def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> list[Finding]:
+def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> list[Effect]:
     """Return the signs that the operator does not work, as far as all complete runs have them. A plan can accept each."""
     runs = [
-        {doubt.id: doubt for doubt in _find_doubts(plan, reference, record)}
+        {identify(doubt): doubt for doubt in _find_doubts(plan, reference, record)}
         for record in samples
         if record.ending.reason == "completed"
     ]
@@ -52,7 +54,7 @@ def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> 
     return [doubt for id_, doubt in runs[0].items() if all(id_ in run for run in runs)]
 
 
-def _find_doubts(plan: Plan, reference: Reference, record: Record) -> Iterator[Finding]:
+def _find_doubts(plan: Plan, reference: Reference, record: Record) -> Iterator[Effect]:
     observer = Observer(reference.random_names, reference.literal)
     for write in record.writes:
         observer.follow(write)
@@ -71,7 +73,7 @@ def _find_doubts(plan: Plan, reference: Reference, record: Record) -> Iterator[F
         yield from evidence.find_ignored_steps(plan.steps, record)
 
 
-def _find_unready(plan: Plan, normaliser: Normaliser, record: Record) -> Iterator[Finding]:
+def _find_unready(plan: Plan, normaliser: Normaliser, record: Record) -> Iterator[Effect]:
     """Yield a finding for each custom object that should become ready, but is not ready after any step."""
     # Without a condition, only its definition tells that an object should get one. Another controller may be in charge of it.
     announced = _list_kinds_with_ready_column(plan)
@@ -94,10 +96,10 @@ def _find_unready(plan: Plan, normaliser: Normaliser, record: Record) -> Iterato
         elif problem is not None:
             ready.add(name)
     for name in sorted(problems.keys() - ready):
-        yield Finding.of(NEVER_READY, [name], f"{name} never becomes Ready: {problems[name]}")
+        yield make_effect(NEVER_READY, [name], f"{name} never becomes Ready: {problems[name]}", names=[name])
 
 
-def _find_failed_connection(record: Record) -> Iterator[Finding]:
+def _find_failed_connection(record: Record) -> Iterator[Effect]:
     """Yield a connection that still fails at the end of a step. Before that, a pod may just not have started."""
     last_change = {
         write.step: position for position, write in enumerate(record.writes, 1) if not only_updates_times(write.old, write.new)
@@ -112,20 +114,20 @@ def _find_failed_connection(record: Record) -> Iterator[Finding]:
     for entry in final:
         if ends_most_steps or counts[_drop_numbers(entry.text)] >= evidence.FAILURES_MIN:
             effect = f"a connection fails again and again: {_quote(entry.text)}; {HOW_TO_CONNECT}"
-            yield Finding.of(NEVER_CONNECTS, ["connection"], effect)
+            yield make_effect(NEVER_CONNECTS, ["connection"], effect)
             return
     for key, value in _list_custom_objects(record):
         if CONNECTION_FAILURE.search(status := json.dumps(value.get("status"))):
             effect = f"the status of {key} reports a failed connection: {_quote(status)}; {HOW_TO_CONNECT}"
-            yield Finding.of(NEVER_CONNECTS, ["connection"], effect)
+            yield make_effect(NEVER_CONNECTS, ["connection"], effect)
             return
 
 
-def _find_uncalled_webhooks(plan: Plan) -> Iterator[Finding]:
+def _find_uncalled_webhooks(plan: Plan) -> Iterator[Effect]:
     """Yield a finding if the tests lack webhooks, which would change or reject objects in a real cluster."""
     if plan.container and (names := plan.container.uncalled_webhooks):
         effect = f"the webhooks of other workloads are not called: {shortened(', '.join(names))}"
-        yield Finding.of(NEVER_CALLED, names, effect)
+        yield make_effect(NEVER_CALLED, names, effect)
 
 
 def _list_custom_objects(record: Record) -> Iterator[tuple[Key, Object]]:

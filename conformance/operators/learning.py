@@ -15,15 +15,15 @@ import shlex
 from collections.abc import Container, Mapping, Sequence
 
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
-from kubeproof.conformance.operators.evidence import NEVER_ACTS
+from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.health import list_doubts
 from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
-from kubeproof.conformance.operators.oracles import Finding, Oracles
+from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
+from kubeproof.conformance.operators.properties import NEVER_ACTS, NO_DENIED_REQUEST
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.limits import Limits
@@ -59,7 +59,7 @@ class OperatorCampaign(Campaign):
             words += ["--upgrade-from", shlex.join(self.options.upgrade_from)]
         return [*words, *options.surroundings.as_arguments(), "--", *self.operator.command]
 
-    def list_doubts(self) -> list[Finding]:
+    def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
         return list_doubts(self.plan, self.reference, self.samples)
 
@@ -85,8 +85,8 @@ class OperatorCampaign(Campaign):
             raise InvalidInput(self.plan.file, self.plan.lines[step - 1], problem)
         return super()._require_usable(outcome)
 
-    def _check_outcome(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
-        findings: list[Finding] = []
+    def _check_outcome(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
+        findings: list[Effect] = []
         notes = outcome.notes
         if not outcome.is_clean and not is_starved(outcome.record):
             oracles = Oracles(self.plan.steps, self.reference)
@@ -99,7 +99,7 @@ class OperatorCampaign(Campaign):
         denied: Sequence[Denied] = outcome.record.denied
         return findings, Pass(notes, accepted, denied, outcome.followers)
 
-    def _spoils_tests(self, finding: Finding) -> bool:
+    def _spoils_tests(self, finding: Effect) -> bool:
         return finding.property != NO_DENIED_REQUEST
 
     def _relearn(self) -> None:
@@ -121,7 +121,7 @@ class OperatorCampaign(Campaign):
     def _handle_fault_free_run(self, outcome: Outcome) -> None:
         """Use a fault-free run. If it differs only in texts with digits, which may be random, it becomes another sample."""
         findings, _ = self._check_outcome(outcome)
-        differences = [difference for finding in findings for difference in finding.differences]
+        differences = [difference for finding in findings for difference in finding.evidence]
         texts = [value for difference in differences for value in (difference.expected, difference.got)]
         has_digits = texts and all(isinstance(text, str) and re.search(r"\d", text) for text in texts)
         if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
@@ -142,11 +142,11 @@ class OperatorCampaign(Campaign):
                 return self._make_task(Case((), order), is_patient=is_patient)._replace(last=finding.step)
         return None
 
-    def _list_wrong_states(self) -> list[tuple[Finding, Order]]:
+    def _list_wrong_states(self) -> list[tuple[Effect, Order]]:
         firsts = [
             (first.failure.findings[0], first.case.order) for first, *_ in self.ledger.group_failures().values() if first.failure
         ]
-        return [(finding, order) for finding, order in firsts if finding.differences]
+        return [(finding, order) for finding, order in firsts if finding.evidence]
 
     def _handle_control_run(self, outcome: Outcome) -> None:
         record = outcome.record
@@ -160,12 +160,12 @@ class OperatorCampaign(Campaign):
             self._relearn()
         self._handle_fault_free_run(outcome)
 
-    def _misses_step(self, findings: Sequence[Finding], explained: Container[str] = ()) -> bool:
+    def _misses_step(self, findings: Sequence[Effect], explained: Container[str] = ()) -> bool:
         """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""
         differences = (
             (finding.step or 0, difference)
             for finding in findings
-            for difference in finding.differences
+            for difference in finding.evidence
             if difference.object not in explained
         )
         return any(self.reference.is_outdated(step, difference) for step, difference in differences)

@@ -15,9 +15,9 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import NamedTuple
 
+from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Fault, Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
-from kubeproof.conformance.operators.oracles import Finding
 
 NO_FAULT = "no fault"
 TRIES = 3
@@ -63,7 +63,7 @@ class Failure(NamedTuple):
 
     record: Record
     broken: Mapping[str, int]
-    findings: Sequence[Finding]
+    findings: Sequence[Effect]
 
 
 class Status(Enum):
@@ -190,14 +190,14 @@ class Ledger:
         found: dict[str, list[Entry]] = {}
         for entry in sorted(self._failed.values(), key=lambda entry: entry.rank):
             assert entry.failure
-            found.setdefault(entry.failure.findings[0].id, []).append(entry)
+            found.setdefault(identify(entry.failure.findings[0]), []).append(entry)
         return found
 
     def mark_replayed(self, entry: Entry) -> None:
         """Count a replay of a failed test. Call this before recording the replay's outcome."""
         assert entry.failure
         entry.replays += 1
-        self._doubted.add(entry.failure.findings[0].id)
+        self._doubted.add(identify(entry.failure.findings[0]))
 
     def mark_passed(self, entry: Entry, passed: Pass) -> None:
         """Record that a test has passed."""

@@ -4,7 +4,7 @@ Most compare the run with the fault-free ones (reference.py). The state after ea
 created or deleted more often, and no random value such as a password may be regenerated. The others report a crash, a failure
 to converge, a request that RBAC denies, or a violated invariant or rule.
 
-One bug usually fails many tests and causes many differences. So a `Finding` separates causes from consequences, and its id is a
+One bug usually fails many tests and causes many differences. So a finding separates causes from consequences, and its id is a
 hash of the causes alone. Tests with the same id form one group in the report.
 """
 
@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.churn import find_churn
+from kubeproof.conformance.operators.effects import Effect, make_effect, read_signature
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record
@@ -43,24 +44,6 @@ RENEWED = "a new value"
 NOT_RENEWED = "the value of the previous step"
 
 
-class Finding(NamedTuple):
-    """A violated property. `step` is where it appears, or None if it concerns the whole test."""
-
-    id: str
-    property: str
-    effect: str
-    step: int | None = None
-    differences: Sequence[Difference] = ()
-    signature: frozenset[str] = frozenset()
-    """The objects, fields or requests of which the id is made."""
-
-    @classmethod
-    def of(cls, property_: str, signature: Iterable[str], effect: str, step: int | None = None) -> Finding:
-        """Create a finding. Its id ignores numbers, since it depends on the fault whether pod web-1 or web-2 is missing."""
-        parts = frozenset(re.sub(r"\d+", "N", part) for part in signature)
-        return cls(properties.make_group_id(property_, parts), property_, effect, step, signature=parts)
-
-
 class Oracles(NamedTuple):
     """Checks the tests of a plan with these steps."""
 
@@ -69,7 +52,7 @@ class Oracles(NamedTuple):
 
     def check(
         self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None = None
-    ) -> tuple[list[Finding], list[str]]:
+    ) -> tuple[list[Effect], list[str]]:
         """Return the findings of a test, causes before their consequences, and notes about harmless differences.
 
         `broken` has the plan's invariants that were violated, each with the step. `known` is as for `Observation.of`.
@@ -85,7 +68,7 @@ class Oracles(NamedTuple):
         findings += list_rule_findings(record)
         if newer := sorted(run.newer - reference.newer):
             effect = f"the operator deletes {_join_first_few(newer)}, but has observed only an earlier object of that name"
-            findings.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
+            findings.append(make_effect(properties.NO_NEWER_UID_DELETED, newer, effect, names=newer))
         notes = [f"a former leader creates {name}, which is removed again" for name in run.undone]
         detour = next((fault for fault in faults if fault.kind in DETOURS), None)
         for step, state in enumerate(run.states):
@@ -96,25 +79,24 @@ class Oracles(NamedTuple):
                 notes += harmless
         if record.ending.reason == "step-rejected":
             step = record.ending.step
-            findings.append(Finding.of(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
+            findings.append(make_effect(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
         if detour:  # It rightly makes the operator create, delete and generate more.
             wrong, harmless = self._check_detour(detour, record, run) if record.ending.reason == "completed" else (None, [])
             return [*findings, *filter(None, [wrong])], sorted({*notes, *harmless})
-        explained = {difference.object for finding in findings for difference in finding.differences if not difference.path}
+        explained = {difference.object for finding in findings for difference in finding.evidence if not difference.path}
         if any(fault.kind == "touch" for fault in faults):
             # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
             explained |= {name for _, name in run.count_comparably(reference.authored) if name not in run.authored}
         findings += _blame_upgrade(record, [*self._check_counts(run, explained)])
         if places := sorted({*reference.find_regenerated(run)} - reference.regenerated):
             fields = [f"{format_field_path(path)} of {name}" for name, path in places]
-            findings.append(
-                Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_join_first_few(fields)} anew")
-            )
+            effect = f"the operator generates {_join_first_few(fields)} anew"
+            findings.append(make_effect(properties.NO_VALUE_REGENERATED, fields, effect, names=(name for name, _ in places)))
         return findings, sorted(set(notes))
 
     def check_state(
         self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]
-    ) -> tuple[Finding | None, list[str]]:
+    ) -> tuple[Effect | None, list[str]]:
         """Return the finding for the state after a step, if it is wrong, and notes about harmless differences.
 
         `previous` is the state before the step, if it has converged. `authored` has the objects that the operator has written.
@@ -146,7 +128,7 @@ class Oracles(NamedTuple):
         causes = [difference for difference in wrong if difference.object in known] or wrong
         return [difference for difference in causes if difference.path[:1] != ("status",)] or causes
 
-    def _check_detour(self, fault: Fault, record: Record, run: Observation) -> tuple[Finding | None, list[str]]:
+    def _check_detour(self, fault: Fault, record: Record, run: Observation) -> tuple[Effect | None, list[str]]:
         """Return the finding for the last step of a test with an event that leaves the plan, and notes."""
         state = run.states[fault.step] if fault.step < len(run.states) else None
         if state is None:
@@ -160,9 +142,9 @@ class Oracles(NamedTuple):
         if not needless:
             return None, notes
         effect = f"in reconciles that have nothing to do, the operator {_join_first_few(needless)} again and again"
-        return Finding.of(properties.CONVERGES, needless, effect, fault.step), notes
+        return make_effect(properties.CONVERGES, needless, effect, fault.step), notes
 
-    def _check_repair(self, fault: Fault, record: Record, state: State, run: Observation) -> tuple[Finding | None, list[str]]:
+    def _check_repair(self, fault: Fault, record: Record, state: State, run: Observation) -> tuple[Effect | None, list[str]]:
         """Check that the operator restores what it evidently wants. To create a child and then leave it alone is a design.
 
         It wants what it restores after a restart, the fields that it changes with the steps, and that copies agree.
@@ -171,19 +153,19 @@ class Oracles(NamedTuple):
         if not found or run.restarted is None:
             return None, []
         lasting = {difference[:2] for difference in self.reference.expected[fault.step].find_differences(run.restarted)}
-        wrong = [difference for difference in found.differences if difference[:2] not in lasting]
+        wrong = [difference for difference in found.evidence if difference[:2] not in lasting]
         remedy = "a restart of the operator repairs that" if wrong else "not even a restart repairs that"
         if not wrong and fault.kind != "reuse-name":  # An operator may react only to changes, and not to creations.
-            wrong = [difference for difference in found.differences if difference.original or self._is_maintained(difference)]
+            wrong = [difference for difference in found.evidence if difference.original or self._is_maintained(difference)]
         if not wrong:
-            return None, [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found.effect}"]
+            return None, [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found.message}"]
         if fault.resource and not _watches_children(record):
             return None, [f"the operator does not notice `{fault}`, since it watches none of its children"]
         finding = _make_state_finding(self._select_causes(wrong, run.authored), wrong, fault.step)
         # The kind is part of the id, so that no effect of another fault is accepted along with this one.
-        signature = [f"{fault.kind} {part}" for part in finding.signature]
-        named = Finding.of(properties.SAME_STATE, signature, f"{finding.effect} ({remedy})", fault.step)
-        return named._replace(differences=finding.differences), []
+        signature = [f"{fault.kind} {part}" for part in read_signature(finding)]
+        named = make_effect(properties.SAME_STATE, signature, f"{finding.message} ({remedy})", fault.step)
+        return named._replace(objects=finding.objects, evidence=finding.evidence), []
 
     def _is_maintained(self, difference: Difference) -> bool:
         """Whether the operator gives a field of its object other values in other steps."""
@@ -194,7 +176,7 @@ class Oracles(NamedTuple):
         values = {frozenset(fields.get(path) for fields in shape.objects) for shape in shapes if path not in shape.masks}
         return len(values) > 1
 
-    def _check_remainders(self, step: int, state: State) -> Finding | None:
+    def _check_remainders(self, step: int, state: State) -> Effect | None:
         """Return a finding for what outlasts a deleted namespace, but not the plain deletion. Other objects go with it."""
         surplus = [
             difference
@@ -204,14 +186,14 @@ class Oracles(NamedTuple):
         ]
         return _make_state_finding(self._select_causes(surplus, ()), surplus, step) if surplus else None
 
-    def find_hidden_status(self, finding: Finding) -> list[Finding]:
+    def find_hidden_status(self, finding: Effect) -> list[Effect]:
         """Return a finding for a wrong status that was listed only as a consequence. Accepting the cause does not accept it."""
         own = [
             difference
-            for difference in finding.differences
+            for difference in finding.evidence
             if difference.path[:1] == ("status",) and difference.object in self.reference.authored
         ]
-        is_consequence = own and finding.differences[0].path[:1] != ("status",)
+        is_consequence = own and finding.evidence[0].path[:1] != ("status",)
         return [_make_state_finding(own, own, finding.step or 0)] if is_consequence else []
 
     def _find_not_renewed(self, step: int, state: State, previous: State) -> Iterator[Difference]:
@@ -221,13 +203,13 @@ class Oracles(NamedTuple):
             if value is not None and value == get_value(previous, place):
                 yield Difference(*place, RENEWED, NOT_RENEWED)
 
-    def _check_denials(self, record: Record) -> Iterator[Finding]:
+    def _check_denials(self, record: Record) -> Iterator[Effect]:
         """Yield a finding for denied requests. Those that are denied without a fault are not repeated for each test."""
         denied = [
             request for request in record.denied if not list_triggered_faults(record) or request not in self.reference.denied
         ]
         if requests := sorted({format_denied_request(request) for request in denied if request.resource != "events"}):
-            yield Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {join_with_and(requests)}")
+            yield make_effect(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {join_with_and(requests)}")
 
     def _is_left_by_skipped_step(self, difference: Difference, fault: Fault, step: int) -> bool:
         """Whether a missing object is only a remainder of a step that the fault has joined with the next one.
@@ -250,7 +232,7 @@ class Oracles(NamedTuple):
         )
         return difference.object not in self.reference.authored or not is_new or second.verb == "delete"
 
-    def _check_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
+    def _check_counts(self, run: Observation, explained: set[str]) -> Iterator[Effect]:
         """Yield the findings for objects that were created or deleted more often than in any fault-free run."""
         usual = self.reference.counts
         counts = run.count_comparably(self.reference.authored)
@@ -263,7 +245,7 @@ class Oracles(NamedTuple):
                     f"without the fault {_format_times(usual.get((what, name), 0))}"
                     for name in names
                 ]
-                yield Finding.of(property_, map(_strip_namespace, names), _join_first_few(texts))
+                yield make_effect(property_, map(_strip_namespace, names), _join_first_few(texts), names=names)
             explained = explained | {*extra}  # what is created once more is also deleted once more
 
 
@@ -276,7 +258,7 @@ def _watches_children(record: Record) -> bool:
     return any(record.watched_since.get(resource, step) < step for resource, step in first_steps.items())
 
 
-def _blame_upgrade(record: Record, extra: list[Finding]) -> list[Finding]:
+def _blame_upgrade(record: Record, extra: list[Effect]) -> list[Effect]:
     """Add the workloads that an upgrade restarts or recreates to the findings about extra creations and deletions."""
     faults = list_triggered_faults(record)
     if len(faults) != 1 or faults[0].kind != "upgrade" or faults[0].point:  # Within a step, a rollout may be that step's.
@@ -293,8 +275,8 @@ def _blame_upgrade(record: Record, extra: list[Finding]) -> list[Finding]:
     if not actions:
         return extra
     effect = f"the new version {_join_first_few(sorted(actions))}"
-    explained = [finding._replace(effect=f"{effect}: {finding.effect}") for finding in extra]
-    return explained or [Finding.of(properties.NO_EXTRA_DELETION, actions, effect, step)]
+    explained = [finding._replace(message=f"{effect}: {finding.message}") for finding in extra]
+    return explained or [make_effect(properties.NO_EXTRA_DELETION, actions, effect, step)]
 
 
 def _is_subtle(difference: Difference, state: State) -> bool:
@@ -318,12 +300,14 @@ def _is_rollout_missed(difference: Difference, faults: Sequence[Fault]) -> bool:
     return got < expected
 
 
-def _make_state_finding(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:
+def _make_state_finding(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Effect:
     when = f"after step {step}" if step else "before the first step"
     effects = [*dict.fromkeys(map(_describe_effect, causes))]
     effect = f"{when}, {_join_first_few(effects)}"
-    finding = Finding.of(properties.SAME_STATE, map(_make_signature, causes), effect, step)
-    return finding._replace(differences=sorted(wrong, key=lambda difference: difference not in causes))
+    finding = make_effect(
+        properties.SAME_STATE, map(_make_signature, causes), effect, step, names=(cause.object for cause in causes)
+    )
+    return finding._replace(evidence=sorted(wrong, key=lambda difference: difference not in causes))
 
 
 def list_triggered_faults(record: Record) -> tuple[Fault, ...]:
@@ -331,22 +315,22 @@ def list_triggered_faults(record: Record) -> tuple[Fault, ...]:
     return tuple(fault for fault, position in zip(record.test.faults, record.reached, strict=False) if position is not None)
 
 
-def make_invariant_finding(name: str, step: int) -> Finding:
+def make_invariant_finding(name: str, step: int) -> Effect:
     """Return the finding that an invariant of the plan is violated."""
-    return Finding.of(name, [name], f"the invariant {name} is violated in step {step}", step)
+    return make_effect(name, [name], f"the invariant {name} is violated in step {step}", step)
 
 
-def list_rule_findings(record: Record) -> Iterator[Finding]:
+def list_rule_findings(record: Record) -> Iterator[Effect]:
     """Yield a finding for each rule of Kubernetes that a test has violated."""
     for rule, (step, sentence, _) in record.violated_rules.items():
-        yield Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
+        yield make_effect(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
 
 
-def check_ending(record: Record) -> Iterator[Finding]:
+def check_ending(record: Record) -> Iterator[Effect]:
     """Yield a finding if the operator has exited, has not started again, or has not converged."""
     reason, step, message, _ = record.ending
     if reason in ("exit", "no-start", "no-convergence"):
-        yield Finding.of(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
+        yield make_effect(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
 
 
 def format_denied_request(denied: Denied) -> str:

@@ -35,6 +35,15 @@ PROPERTIES = (
     NO_VALUE_REGENERATED,
     NO_DENIED_REQUEST,
 )
+NEVER_READY = "never_ready"
+NEVER_CONNECTS = "never_connects"
+NEVER_CALLED = "never_called"
+NEVER_ACTS = "never_acts"
+KEEPS_FAILING = "keeps_failing"
+STAYS_FAILED = "stays_failed"
+NEVER_DELETED = "never_deleted"
+DOUBTS = NEVER_READY, NEVER_CONNECTS, NEVER_CALLED, NEVER_ACTS, KEEPS_FAILING, STAYS_FAILED, NEVER_DELETED
+"""The signs that an operator does not work without a fault (health.py). They are gaps, and are accepted like effects."""
 _KIND = "|".join(get_args(FaultKind))
 GROUP_ID = re.compile(rf"[A-Za-z][\w-]*-[0-9a-f]{{6}}(@({_KIND})([+.]({_KIND}))*)?", re.ASCII)
 

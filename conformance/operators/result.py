@@ -19,6 +19,7 @@ from ipaddress import ip_address
 from pathlib import Path
 
 from kubeproof.conformance.operators.campaign import RETRY_S, Campaign
+from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.evidence import list_active_steps
 from kubeproof.conformance.operators.groups import cluster_by_cause, explain_group, find_simplest, merge_timeline
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, ORDERS, Point
@@ -171,8 +172,8 @@ def _list_gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -
     if campaign.stopped_by:
         yield f"no fault was tried, since {campaign.stopped_by}"
     for doubt in campaign.list_doubts():
-        if doubt.id not in campaign.plan.accepted:
-            yield f"without any fault, {doubt.effect} (if that is intended: --accept {doubt.id})"
+        if identify(doubt) not in campaign.plan.accepted:
+            yield f"without any fault, {doubt.message} (if that is intended: --accept {identify(doubt)})"
     if delays := {entry.passed.retry_s: entry.case for entry in ledger.entries.values() if entry.passed and entry.passed.retry_s}:
         slowest_s = max(delays)
         advice = f"use --patience {1.5 * slowest_s:.0f}"
@@ -328,7 +329,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield f"{campaign.operator.title} listens on {listeners}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
-        unused -= {doubt.id for doubt in campaign.list_doubts()}
+        unused -= {identify(doubt) for doubt in campaign.list_doubts()}
         yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
     if campaign.resumed:
         yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"

@@ -19,6 +19,7 @@ from multiprocessing import parent_process
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.operators import states
+from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.harness.inputs import DETOURS, Fault, Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.observation import Observer
@@ -207,7 +208,7 @@ class _TestMonitor(InvariantMonitor):
         previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
         wrong, _ = self.oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
         if wrong:
-            return None if self._is_accepted(wrong.id) or task.last is not None else False
+            return None if self._is_accepted(identify(wrong)) or task.last is not None else False
         if unmet := self.list_unmet(step, state):
             return False if any(map(self._ends_test, unmet)) else None
         return None if step in task.waits else True
@@ -218,7 +219,7 @@ class _TestMonitor(InvariantMonitor):
 
     def _ends_test(self, name: str) -> bool:
         """Whether violating this invariant ends the test. The runs from which the baseline is learnt must always complete."""
-        return bool(self._task.reference.expected) and not self._is_accepted(make_invariant_finding(name, 0).id)
+        return bool(self._task.reference.expected) and not self._is_accepted(identify(make_invariant_finding(name, 0)))
 
     def _is_accepted(self, effect_id: str) -> bool:
         return find_acceptance(self._tester.accepted, effect_id, self._task.test.faults) is not None

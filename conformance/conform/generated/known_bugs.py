@@ -15,10 +15,11 @@ from typing import NamedTuple
 from kubeproof.conformance.conform.generated.openings import Opening, list_openings
 from kubeproof.conformance.conform.generated.runner import Run
 from kubeproof.conformance.conform.specifications.views import Views
+from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import RecordedWrite
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, Hazard
-from kubeproof.conformance.operators.oracles import Finding, list_triggered_faults
+from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     REQUIRED,
     Object,
@@ -64,7 +65,7 @@ OVERLOOKED = "kube-scheduler-changes-overlooked.md"
 class Scene:
     """The `objects` at the end of a step with a violation, and the `writes` and `errors` of that step."""
 
-    def __init__(self, run: Run, finding: Finding) -> None:
+    def __init__(self, run: Run, finding: Effect) -> None:
         recorded = run.record.writes
         step = finding.step or 0
         self._views = Views(run.setup, recorded)
@@ -74,7 +75,7 @@ class Scene:
         first = run.plan.find_first_joined(first)
         self.faults = [fault for fault in list_triggered_faults(run.record) if fault.step <= step]
         self._recorded = recorded[: self._end]
-        self.sentence = finding.effect
+        self.sentence = finding.message
         self.objects = self._views.get_present(self._end)
         self.history = self._views.writes[: self._end]
         self.writes = self.history[sum(write.step < first for write in recorded) :]
@@ -118,7 +119,7 @@ class KnownBug(NamedTuple):
 KNOWN_BUGS: list[KnownBug] = []
 
 
-def find_known_bug(run: Run, finding: Finding) -> Hazard | None:
+def find_known_bug(run: Run, finding: Effect) -> Hazard | None:
     """Return the hazard of the known bug that has caused a violation, if any."""
     scene = Scene(run, finding)
     for bug in KNOWN_BUGS:

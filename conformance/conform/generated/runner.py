@@ -23,13 +23,13 @@ from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.reference import choose_release, is_modelled, make_reference_command
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED, add_refinement, list_findings
 from kubeproof.conformance.conform.versions import Unsupported, has_reference, require_features
+from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest, Step
 from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.record import Ending, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.operators.tester import become_worker
@@ -51,7 +51,7 @@ class Run(NamedTuple):
     operator: Operator
     setup: Mapping[Key, Object]
     record: Record
-    findings: Sequence[Finding]
+    findings: Sequence[Effect]
     differences: Sequence[str]
 
 

@@ -18,9 +18,10 @@ from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
 from kubeproof.conformance.operators.campaign import REPLAY_PATIENCE
+from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.hazards import Hazard
-from kubeproof.conformance.operators.oracles import Finding, list_triggered_faults
+from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import read_hazards
 
 REPLAYS = 4
@@ -31,7 +32,7 @@ class Suspicion(NamedTuple):
     """A violation in a run. It has a `hazard` if it is a known one that the user has forbidden."""
 
     run: Run
-    finding: Finding
+    finding: Effect
     hazard: Hazard | None
     is_confirmed: bool = False
 
@@ -117,7 +118,7 @@ class Investigator:
                 break
         return trial
 
-    def _find_hazard(self, run: Run, finding: Finding) -> Hazard | None:
+    def _find_hazard(self, run: Run, finding: Effect) -> Hazard | None:
         hazard = self._hazards.get(finding.property)
         faults = [*list_triggered_faults(run.record)]
         step = finding.step or 0

@@ -17,6 +17,7 @@ from click.testing import CliRunner
 import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.operators import campaign, groups, ledger
+from kubeproof.conformance.operators.effects import identify, make_effect
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import (
     OPERATOR,
@@ -30,7 +31,6 @@ from kubeproof.conformance.operators.harness.record import (
     RecordedWrite,
 )
 from kubeproof.conformance.operators.ledger import Case
-from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
@@ -175,7 +175,7 @@ def test_effects_of_one_cause_are_one_group_and_are_accepted_one_by_one(scripted
 )
 def test_faults_of_one_kind_at_one_watch_are_one_group(other: Fault, count: int) -> None:
     def failed(fault: Fault, property_: str) -> list[ledger.Entry]:
-        failure = ledger.Failure(None, {}, [Finding.of(property_, ["a"], "")])
+        failure = ledger.Failure(None, {}, [make_effect(property_, ["a"], "")])
         return [ledger.Entry(Case((fault,), "forward"), 0, ledger.Status.CONFIRMED, failure=failure)]
 
     assert (
@@ -255,14 +255,14 @@ def test_a_step_without_effect_is_bad_input(scripted: Any) -> None:
 
 
 def test_a_doubt_is_unknown_until_the_plan_accepts_it(scripted: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    doubt = Finding.of("never_ready", ["Shop a"], "Shop a never becomes Ready")
+    doubt = make_effect("never_ready", ["Shop a"], "Shop a never becomes Ready")
     monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: [doubt])
     scripted(lambda *_: None)
     found = result()
     assert (found.verdict, found.tests) == ("unknown", TESTS)
-    assert found.message == f"without any fault, Shop a never becomes Ready (if that is intended: --accept {doubt.id})"
-    command("operator", "plan.yaml", "--accept", doubt.id)
-    assert not any(doubt.id in note for note in result().require().notes)
+    assert found.message == f"without any fault, Shop a never becomes Ready (if that is intended: --accept {identify(doubt)})"
+    command("operator", "plan.yaml", "--accept", identify(doubt))
+    assert not any(identify(doubt) in note for note in result().require().notes)
 
 
 def test_an_operator_that_writes_nothing_is_unknown(scripted: Any) -> None:
@@ -481,7 +481,7 @@ def test_each_kind_of_fault_is_tried_before_any_is_repeated(scripted: Any) -> No
 @pytest.mark.parametrize("is_ignored", [False, True])
 def test_an_ignored_step_is_not_joined_with_the_previous_one(scripted, monkeypatch, is_ignored) -> None:
     runs = scripted(lambda *_: None)
-    doubts = [Finding.of("never_acts", [], "", 2)] if is_ignored else []
+    doubts = [make_effect("never_acts", [], "", 2)] if is_ignored else []
     faults = [Fault("down", 1), Fault("down", 1, span=2)]
     monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: doubts)
     monkeypatch.setattr("kubeproof.conformance.operators.harness.faults.list_single_faults", lambda *_: faults)

@@ -77,7 +77,7 @@ def test_an_edit_must_be_repaired_if_the_operator_wants_the_field(
     history.put("ConfigMap", "a", data={"k": restarted})
     record = record._replace(restarted=history.objects, watched_since=watched_since)
     findings, notes = oracles_of(write).check(record, {})
-    assert [finding in found.effect for found in findings] == ([True] if finding else [])
+    assert [finding in found.message for found in findings] == ([True] if finding else [])
     assert [note in text for text in notes] == ([True] if note else [])
 
 
@@ -87,7 +87,7 @@ def test_a_namespace_takes_other_objects_along_but_must_leave_nothing(left: tupl
     for name in left:
         history.put("Shop", name)
     findings, _ = oracles_of(lambda plain, _: plain.put("Shop", "b")).check(history.record(Fault("delete-namespace", 1)), {})
-    assert [finding.effect for finding in findings] == effects
+    assert [finding.message for finding in findings] == effects
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_an_upgrade_must_not_restart_workloads(older: str, effects: list[str]) -
     writes = [write._replace(key=write.key._replace(resource="deployments.apps")) for write in record.writes]
     oracles = oracles_of(lambda plain, _: plain.put("Deployment", "a", spec={"template": "b"}))
     findings, _ = oracles.check(record._replace(writes=writes, reached=(1,)), {})
-    assert [finding.effect for finding in findings] == effects
+    assert [finding.message for finding in findings] == effects
 
 
 @pytest.mark.parametrize(

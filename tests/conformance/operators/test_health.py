@@ -56,7 +56,7 @@ def record_of(*statuses: Any, log: tuple[str, ...] = (), position: int = 1) -> R
 
 def doubts(folder: Path, *records: Record, column: str = "Synced") -> list[str]:
     (folder / "plan.yaml").write_text(PLAN.replace("COLUMN", column))
-    return [each.effect for each in list_doubts(read_plan(str(folder / "plan.yaml")), Reference(""), records)]
+    return [each.message for each in list_doubts(read_plan(str(folder / "plan.yaml")), Reference(""), records)]
 
 
 def ready(status: str) -> Any:
@@ -180,4 +180,4 @@ def test_a_webhook_that_is_not_called_is_a_doubt(tmp_path: Path, app: str, effec
     (tmp_path / "install.yaml").write_text(installation.replace("APP", app))
     (tmp_path / "plan.yaml").write_text(f"{PLAN}deploy: install.yaml")
     found = list_doubts(read_plan(str(tmp_path / "plan.yaml")), Reference(""), [record_of({})])
-    assert [each.effect for each in found] == effects
+    assert [each.message for each in found] == effects

@@ -13,10 +13,11 @@ from uuid import UUID
 
 import pytest
 
+from kubeproof.conformance.operators.effects import Effect, identify, read_signature
 from kubeproof.conformance.operators.groups import describe_write, format_diff
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, RecordedWrite
-from kubeproof.conformance.operators.oracles import Finding, Oracles
+from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import Normaliser, RandomNames
 
@@ -85,11 +86,11 @@ def oracles_of(story: Story, verbs: Iterable[Any] = ("create",)) -> Oracles:
     return Oracles(steps, Reference.learn(json.dumps(steps), [recorded(story, seed) for seed in range(6)], 5))
 
 
-def findings(story: Story) -> list[Finding]:
+def findings(story: Story) -> list[Effect]:
     """What is found in a test, which must be the same for all seeds."""
     oracles = oracles_of(story)
     found = [oracles.check(recorded(story, seed, DOWN), {})[0] for seed in range(10, 30)]
-    assert len({tuple(each.id for each in of_seed) for of_seed in found}) == 1
+    assert len({tuple(identify(each) for each in of_seed) for of_seed in found}) == 1
     return found[0]
 
 
@@ -138,7 +139,7 @@ def test_the_hash_of_a_template_with_a_timestamp(workload: str, kind: str, is_re
         it.put("Pod", f"a-{running}-", {"labels": {"hash": running}}, actor="controller")
 
     effect = "metadata.labels.hash of pod a-*-* is * (outdated), not *"
-    assert [effect in each.effect for each in findings(story)] == [True] * (not is_restarted)
+    assert [effect in each.message for each in findings(story)] == [True] * (not is_restarted)
 
 
 @pytest.mark.parametrize(
@@ -157,12 +158,12 @@ def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int
 
     found, _ = oracles_of(story, ["patch"] * 3).check(recorded(story, 9, Fault("down", 1, span=span)), {})
     effect = "after step 2, the step of the last rollout of Deployment a is 1, not 2"
-    assert [each.effect for each in found[:1]] == [effect] * is_found
+    assert [each.message for each in found[:1]] == [effect] * is_found
 
 
 def two_steps(story: Story, fault: Fault = DOWN) -> list[str]:
     """The effects in a test of a story with two steps."""
-    return [each.effect for each in oracles_of(story, ["patch"] * 2).check(recorded(story, 9, fault), {})[0]]
+    return [each.message for each in oracles_of(story, ["patch"] * 2).check(recorded(story, 9, fault), {})[0]]
 
 
 @pytest.mark.parametrize("key", ["config-resource-version", "config-revision", "resourceVersion"])
@@ -222,7 +223,7 @@ def test_the_order_of_a_list_counts_where_it_matters(kind: str, part: str, key: 
     def story(it: History, is_test: bool) -> None:
         it.put(kind, "a", **{part: {key: [{field: each} for each in ("ba" if is_test else "ab")]}})
 
-    assert [f"{part}.{key}[order] of " in each.effect for each in findings(story)] == [True] * is_found
+    assert [f"{part}.{key}[order] of " in each.message for each in findings(story)] == [True] * is_found
 
 
 @pytest.mark.parametrize(("value", "is_found"), [("$(A)", True), ("$$(A)", False), ("$(C)", False), ("A", False)])
@@ -231,7 +232,7 @@ def test_the_order_of_variables_counts_only_for_references(value: str, is_found:
         variables = [{"name": "A", "value": "1"}, {"name": "B", "value": value}]
         it.put("Pod", "a", spec={"containers": [{"name": "a", "env": variables[::-1] if is_test else variables}]})
 
-    assert [each.effect.endswith("none, not resolved references: B to A") for each in findings(story)] == [True] * is_found
+    assert [each.message.endswith("none, not resolved references: B to A") for each in findings(story)] == [True] * is_found
 
 
 def test_an_order_that_varies_without_a_fault_is_masked() -> None:
@@ -246,7 +247,7 @@ def test_an_order_is_no_part_of_the_id_of_another_effect() -> None:
     def story(it: History, is_test: bool) -> None:
         it.put("Pod", "a", spec={"env": [{"name": each} for each in ("ab" if is_test else "abc")]})
 
-    assert [each.signature for each in findings(story)] == [{"pod a spec.env[c].name None"}]
+    assert [read_signature(each) for each in findings(story)] == [{"pod a spec.env[c].name None"}]
 
 
 def test_a_version_that_is_the_same_in_all_runs_is_compared() -> None:
@@ -373,7 +374,7 @@ def object_of_the_setup_is_changed(it: History, is_test: bool) -> None:
 def test_no_mask_hides_a_real_difference(story: Story, effect: str) -> None:
     [finding] = findings(story)
     assert finding.property == "same_state"
-    assert finding.effect.startswith(f"after step 1, {effect}")
+    assert finding.message.startswith(f"after step 1, {effect}")
 
 
 def test_a_missing_object_is_never_masked() -> None:
@@ -383,7 +384,7 @@ def test_a_missing_object_is_never_masked() -> None:
 
     runs = [recorded(story, 0), recorded(story, 1), recorded(lambda it, _: story(it, True), 2)]
     oracles = Oracles([], Reference.learn("", runs, 5))
-    assert [each.effect for each in oracles.check(runs[2], {})[0]] == ["after step 1, ConfigMap a is missing"]
+    assert [each.message for each in oracles.check(runs[2], {})[0]] == ["after step 1, ConfigMap a is missing"]
 
 
 def test_messages_and_counters_are_notes() -> None:
@@ -480,9 +481,9 @@ def test_a_denied_request_belongs_to_the_simplest_test_that_has_it() -> None:
     usual, recovering = Denied("list", "apps", "deployments", ""), Denied("update", "apps", "deployments/scale", "default")
     run = History(0).record()._replace(denied=(usual, Denied("create", "", "events", "default")))
     oracles = Oracles([], Reference.learn("", [run], 5))
-    assert [each.effect for each in oracles.check(run, {})[0]] == ["RBAC denies the operator to list deployments.apps"]
+    assert [each.message for each in oracles.check(run, {})[0]] == ["RBAC denies the operator to list deployments.apps"]
     test = History(1).record(DOWN)._replace(denied=(usual, recovering))
-    assert [each.effect for each in oracles.check(test, {})[0]] == ["RBAC denies the operator to update deployments.apps/scale"]
+    assert [each.message for each in oracles.check(test, {})[0]] == ["RBAC denies the operator to update deployments.apps/scale"]
 
 
 def test_copies_in_several_namespaces_are_one_effect() -> None:
@@ -494,11 +495,11 @@ def test_copies_in_several_namespaces_are_one_effect() -> None:
 
         return copies
 
-    assert len({findings(story(lost))[0].id for lost in ("x", "y", "xy")}) == 1
+    assert len({identify(findings(story(lost))[0]) for lost in ("x", "y", "xy")}) == 1
 
 
 def test_ids_are_stored_in_plans_and_never_change() -> None:
-    assert [findings(story)[0].id for story in (one_more_random_name, a_third_word, replaced)] == [
+    assert [identify(findings(story)[0]) for story in (one_more_random_name, a_third_word, replaced)] == [
         "same_state-563676",
         "same_state-22e27e",
         "no_extra_creation-90ae64",
@@ -523,7 +524,7 @@ def test_a_wrong_status_is_a_finding_of_its_own_behind_a_missing_object() -> Non
 
     [missing] = findings(story)
     [status] = oracles_of(story).find_hidden_status(missing)
-    assert status.effect == "after step 1, status.phase of Shop a is Failed, not Ready"
+    assert status.message == "after step 1, status.phase of Shop a is Failed, not Ready"
     assert not oracles_of(story).find_hidden_status(status)
 
 
@@ -536,7 +537,7 @@ def test_confidential_values_are_compared_but_hidden() -> None:
 
     [finding] = findings(story)
     record = recorded(story, 0)
-    text = "\n".join([finding.effect, *format_diff(finding.differences), describe_write(record.writes[-1], record).text])
+    text = "\n".join([finding.message, *format_diff(finding.evidence), describe_write(record.writes[-1], record).text])
     assert "CANARY" not in text
     assert "+   spec.containers[a].env[PASSWORD].value: <hidden, different>" in text
     assert "last-applied-configuration: <hidden 1> -> <hidden 2>" in text

@@ -55,7 +55,7 @@ def planted():
 @pytest.mark.parametrize("family", FAMILIES)
 def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, family):
     run = runner.run(GeneratedPlan(1, 1, family, load_families()[family].nodes[0]), 20)
-    assert [finding.effect for finding in run.findings if not find_known_bug(run, finding)] == []
+    assert [finding.message for finding in run.findings if not find_known_bug(run, finding)] == []
     assert run.record.ending.reason == "completed"
     assert len(run.plan.moves) == STEPS or run.findings
     assert family not in QUICK or any(write.point for write in run.record.writes)

@@ -1,0 +1,50 @@
+"""The findings of a campaign's tests, which its report calls effects, and the ids by which a plan accepts them.
+
+The code of such a finding is its *signature*: the objects, fields or requests that are wrong, one in a line. The id is a hash of
+it. A rule or an invariant has only one id, whatever its code and objects are.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.masks import Difference
+from kubeproof.conformance.operators.properties import DOUBTS, PROPERTIES, make_group_id
+from kubeproof.conformance.operators.states import OF_SETUP
+from kubeproof.conformance.run.findings import Finding
+
+Effect = Finding[Key, Difference]
+
+
+def make_effect(
+    property_: str, signature: Iterable[str], message: str, step: int | None = None, *, names: Iterable[str] = ()
+) -> Effect:
+    """Return a finding about the objects with these normalised names."""
+    objects = tuple(dict.fromkeys(map(_make_key, names)))
+    return Finding(property_, message, _encode(signature), objects, step)
+
+
+def identify(finding: Finding[Key, object]) -> str:
+    """Return the id of a finding's group."""
+    return make_group_id(finding.property, read_signature(finding))
+
+
+def read_signature(finding: Finding[Key, object]) -> frozenset[str]:
+    """Return the parts of which a finding's id is made."""
+    if finding.property in (*PROPERTIES, *DOUBTS):
+        return frozenset(finding.code.split("\n"))
+    return frozenset({_encode([finding.property])})
+
+
+def _encode(signature: Iterable[str]) -> str:
+    """Join the parts without their numbers, since it depends on the fault whether pod web-1 or web-2 is missing."""
+    return "\n".join(sorted({re.sub(r"\d+", "N", part) for part in signature}))
+
+
+def _make_key(normalised_name: str) -> Key:
+    """Return a key that is the same in all runs, also for an object that this one lacks. Its resource is the singular."""
+    kind, _, path = normalised_name.removesuffix(OF_SETUP).partition(" ")
+    namespace, _, name = path.rpartition("/")
+    return Key(kind.lower(), namespace, name)
