@@ -6,7 +6,7 @@ true, on stderr, where they do not mix with `--json`.
 
 from __future__ import annotations
 
-from kubeproof.conformance.cli.output import decide_ci_verdict, locate_finding, merge_findings
+from kubeproof.conformance.cli.output import decide_ci_verdict, locate_finding, merge_annotations
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.sarif import LEVELS
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
@@ -18,7 +18,7 @@ ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 
 def annotate(*results: Result) -> None:
     """Print an annotation for each finding of the results that do not hold."""
-    for finding, place, story, events in merge_findings(results):
+    for finding, place, story, events in merge_annotations(results):
         level = LEVELS[decide_ci_verdict(finding)]
         path, line = locate_finding(finding, place)
         title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)

@@ -25,11 +25,12 @@ from kubeproof.conformance.report.results import (
     format_verdict,
     make_printable,
 )
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import ENDED_EARLY, list_unchecked
-from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
+from kubeproof.conformance.run.properties import list_outside
+from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 
 NAMED_MAX = 4
 """A group's line names at most so many hazards, properties or files."""
@@ -109,7 +110,7 @@ def _print_line(
     started = started or time.perf_counter()
     results = [*map(report.apply_requirements, group)]
     counts = Counter(map(decide_ci_verdict, results))
-    worst = next((verdict for verdict in counts if exit_code([verdict]) == exit_code(counts)), Verdict.UNKNOWN)
+    worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     figures = f"{counts[Verdict.HOLDS]} of {len(results)} hold{others}, {time.perf_counter() - started:.1f} s"
     click.echo(f"{format_verdict(worst)}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip())
@@ -123,9 +124,7 @@ def _list_caveats(results: Sequence[Result]) -> Iterator[str]:
     found = {
         "hazards reachable": [hazard.id for result in results for hazard in list_reachable_hazards(result)],
         "accepted violations": [violation.property for details in manifests for violation in details.accepted_violations],
-        "not checked": [
-            name for result in results for name, why in list_unchecked(result).items() if not why.startswith(ENDED_EARLY)
-        ],
+        "not checked": [name for result in results for name in list_outside(result)],
         "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
         "release": [*filter(None, map(format_release, results))],
     }

@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 
 import click
 
-from kubeproof.conformance.cli.output import decide_ci_verdict, list_findings, locate_finding
+from kubeproof.conformance.cli.output import decide_ci_verdict, list_annotations, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.report.components import format_component_result
@@ -41,7 +41,7 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
         time = f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
         text = escape("\n".join(map(click.unstyle, _format_by_kind(result))))
-        first = list_findings(result)[0]
+        first = list_annotations(result)[0]
         if first.place is not None:
             path, line = locate_finding(first.result, first.place)
             case.attrib |= {"file": make_printable(relate_to_root(path)), "line": str(line)}

@@ -20,19 +20,23 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
 from kubeproof.conformance.report.results import ResultFormatter, format_result, make_printable
+from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.campaign import CampaignDetails, PlanViolation
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
 from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.internal_errors import PREFIX, report_internal_error
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import (
+    AS_EXPECTED,
     list_property_ids,
     reject_vacuous_pass,
     report_unmatched_requirements,
     require_properties,
 )
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, exit_code
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 if TYPE_CHECKING:
@@ -86,8 +90,8 @@ def _read_place(result: Result) -> tuple[str, int]:
     return file or get_run(result) or result.subject, line or 1
 
 
-class Finding(NamedTuple):
-    """What becomes one annotation in CI: a whole result, or one of its violations."""
+class Annotation(NamedTuple):
+    """What CI shows at one place: a whole result, or one of its violations."""
 
     result: Result
     """The result, with the property and the message of this violation."""
@@ -99,49 +103,49 @@ class Finding(NamedTuple):
     """The events of `kubeproof manifests` that show it."""
 
 
-def merge_findings(results: Sequence[Result]) -> list[Finding]:
-    """Return the findings of the results that do not hold. For manifests, there is one for each cause."""
+def merge_annotations(results: Sequence[Result]) -> list[Annotation]:
+    """Return the annotations of the results that do not hold. For manifests, there is one for each cause."""
     failed = [result for result in results if decide_ci_verdict(result) is not Verdict.HOLDS]
-    findings = [finding for result in failed if result.kind != "manifests" for finding in list_findings(result)]
+    annotations = [annotation for result in failed if result.kind != "manifests" for annotation in list_annotations(result)]
     if manifests := [result for result in failed if result.kind == "manifests"]:
-        findings += _list_causes(manifests)
-    return findings
+        annotations += _list_causes(manifests)
+    return annotations
 
 
-def _list_causes(results: Sequence[Result]) -> Iterator[Finding]:
+def _list_causes(results: Sequence[Result]) -> Iterator[Annotation]:
     from kubeproof.conformance.report.causes import find_causes, find_obstacles
     from kubeproof.conformance.report.manifests import list_other_workloads
 
     for cause in find_causes(results):
-        finding = _make_finding(*cause.first)
-        story = [*[f"{other.property}: {other.message}" for other in cause.violations[1:]], *finding.story]
+        annotation = _annotate(*cause.first)
+        story = [*[f"{other.property}: {other.message}" for other in cause.violations[1:]], *annotation.story]
         story += [f"events: {', '.join(cause.events)}", *[f"likewise: {other}" for other in list_other_workloads(cause)]]
-        yield finding._replace(story=story, events=cause.events)
+        yield annotation._replace(story=story, events=cause.events)
     for obstacle in find_obstacles(results):
         result = replace(obstacle.results[0], verdict=obstacle.verdict, property=None, message=obstacle.reason)
-        yield Finding(result, events=obstacle.events)
+        yield Annotation(result, events=obstacle.events)
 
 
-def list_findings(result: Result) -> list[Finding]:
-    """Return a finding for each violation, if each has a file of its own. Otherwise the result is its only finding."""
+def list_annotations(result: Result) -> list[Annotation]:
+    """Return an annotation for each violation, if each has a file of its own. Otherwise the result has only one."""
     details = result.details
     if isinstance(details, BugDetails):
-        return [Finding(result, story=details.story)]
+        return [Annotation(result, story=details.story)]
     if result.verdict is Verdict.VIOLATED and isinstance(details, ManifestsDetails | CampaignDetails):
         violations: Sequence[ManifestViolation | PlanViolation] = details.violations
         if violations and all(violation.file for violation in violations):
-            return [_make_finding(result, violation) for violation in violations]
-    return [Finding(result)]
+            return [_annotate(result, violation) for violation in violations]
+    return [Annotation(result)]
 
 
-def _make_finding(result: Result, violation: ManifestViolation | PlanViolation) -> Finding:
+def _annotate(result: Result, violation: ManifestViolation | PlanViolation) -> Annotation:
     story = [item.what for item in violation.evidence if item.line is None]
     if isinstance(violation, ManifestViolation):
         place = violation.change or next(iter(violation.places), None)
         story += [f"fix: {suggestion.what}" for suggestion in violation.suggestions or ()]
     else:
         place = Place(violation.property, violation.file, violation.line)
-    return Finding(replace(result, property=violation.property, message=violation.message), place, story)
+    return Annotation(replace(result, property=violation.property, message=violation.message), place, story)
 
 
 CheckInput = Callable[[str, Limits], Result]
@@ -165,7 +169,7 @@ class Job(NamedTuple):
         except InvalidInput as error:
             return Result(self.subject, self.kind, Verdict.INVALID, message=str(error), seconds=time.perf_counter() - begun)
         except Exception as error:
-            return Result(self.subject, self.kind, Verdict.UNKNOWN, message=report_internal_error(error))
+            return report_gap(self.subject, self.kind, Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))
 
 
 def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: ResultFormatter) -> Iterator[Job]:
@@ -263,18 +267,24 @@ class Report:
         self.annotate(*[result for result in results if result.kind == "manifests"])
         for write, file in self.files:
             write(file, results)
-        has_internal_error = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(PREFIX) for each in results)
+        has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
         return INTERNAL_ERROR if has_internal_error else exit_code(map(decide_ci_verdict, results))
 
 
 def decide_ci_verdict(result: Result) -> Verdict:
     """Return the verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
     details = result.details
-    misses_violation = False
-    if isinstance(details, MutantDetails):
-        if result.verdict is details.expected:
-            return Verdict.HOLDS
-        misses_violation = details.expected is Verdict.VIOLATED
-    elif isinstance(details, ExplorationDetails):
-        misses_violation = details.expected is Verdict.VIOLATED and details.as_expected is False
-    return Verdict.VIOLATED if result.verdict is Verdict.HOLDS and misses_violation else result.verdict
+    is_expected = isinstance(details, MutantDetails) and result.verdict is details.expected
+    misses_violation = result.verdict is Verdict.HOLDS and _expects_violation(details)
+    if not (is_expected or misses_violation):
+        return result.verdict
+    account = Account([AS_EXPECTED])
+    if misses_violation:
+        account.findings.append(Finding(AS_EXPECTED, result.message))
+    return decide(account).verdict
+
+
+def _expects_violation(details: Details) -> bool:
+    if isinstance(details, ExplorationDetails):
+        return details.expected is Verdict.VIOLATED and details.as_expected is False
+    return isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
-from kubeproof.conformance.cli.output import Finding, decide_ci_verdict, locate_finding, merge_findings
+from kubeproof.conformance.cli.output import Annotation, decide_ci_verdict, locate_finding, merge_annotations
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards
 from kubeproof.conformance.report.results import format_title
@@ -35,7 +35,7 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
     from importlib.metadata import version  # slow to import, and all commands import this module
 
-    failed = merge_findings(results)
+    failed = merge_annotations(results)
     rules = [*{_make_rule_id(finding.result): _describe_rule(finding.result) for finding in failed}.values()]
     hazards = [(result, hazard) for result in results for hazard in list_reachable_hazards(result)]
     rules += {hazard.id: _describe_hazard_rule(hazard) for _, hazard in hazards}.values()
@@ -69,7 +69,7 @@ def _describe_rule(result: Result) -> dict[str, object]:
     return {"id": _make_rule_id(result), **{name: {"text": text} for name, text in texts.items()}}
 
 
-def _describe_finding(finding: Finding) -> dict[str, object]:
+def _describe_finding(finding: Annotation) -> dict[str, object]:
     result = finding.result
     path, line = locate_finding(result, finding.place)
     location = {"artifactLocation": {"uri": _make_uri(path)}, "region": {"startLine": line}}

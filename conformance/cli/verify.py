@@ -36,11 +36,12 @@ from kubeproof.conformance.cli.prove import format_proof
 from kubeproof.conformance.cli.replay import check_replay
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, hash_input
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
+from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Result, Verdict
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
@@ -162,7 +163,7 @@ def verify(
     jobs = (_make_resumable(_make_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found)
     jobs = (_point_at_keys(job, folder) for job in jobs)
     code = work(chain(explored, jobs), limits)
-    if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
+    if code != EXIT_CODES[Verdict.UNKNOWN]:  # a limit may also have stopped a model or a node, which `unfinished` does not see
         unfinished.end()
     return code
 
@@ -204,7 +205,7 @@ def _check_manifests(
         for result in collect_results(settings.subject, check_entry, limits()):
             yield _point_at_key(result, folder, ("manifests", position))
     if base and (comparison := base.describe()):
-        yield Result(BASE_SUBJECT, "manifests", Verdict.HOLDS, message=comparison)
+        yield decide(Account(["compared_with_base"])).make_summary(BASE_SUBJECT, "manifests", message=comparison)
 
 
 def _generate_manifest_jobs(pending: Iterable[Result], *, has_notes: bool) -> Iterator[Job]:

@@ -19,9 +19,11 @@ from msgspec import Raw, Struct, json
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.encoding import convert_event, decode_message, encode_message
 from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, encode_reference_outcome
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.raft.model.client import READ, Ask
 from kubeproof.conformance.systems.raft.model.member import Members
@@ -73,19 +75,17 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     header = json.decode(first, type=Header)
     if not lines:
         return Result(str(path), "check", Verdict.INVALID, message="expected at least one step, got only the header")
-    verdict = Verdict.HOLDS
-    message = f"the reference takes {len(lines):,} steps as {header.library} does"
+    account = Account([SAME_STEPS])
     try:
         if difference := _find_first_difference(Members(Setup(**header.setup)), lines, limits):
-            verdict = Verdict.VIOLATED
             message = f"{difference} than in {header.library}; `kubeproof compare` names the fields"
+            account.findings.append(Finding(SAME_STEPS, message))
     except LimitReached as limit:
-        verdict = Verdict.UNKNOWN
-        message = str(limit)
-    violated = SAME_STEPS if verdict is Verdict.VIOLATED else None
+        account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
+    decision = decide(account)
+    message = decision.explain() or f"the reference takes {len(lines):,} steps as {header.library} does"
     details = CheckDetails(events=len(lines))
-    result = Result(str(path), "check", verdict, violated, message, time.perf_counter() - started, details)
-    return set_only_property(result, SAME_STEPS)
+    return decision.make_result(str(path), "check", details, message=message, seconds=time.perf_counter() - started)
 
 
 def _find_first_difference(members: Members, lines: list[bytes], limits: Limits) -> str:

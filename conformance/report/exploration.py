@@ -15,7 +15,7 @@ from msgspec import UNSET
 from kubeproof.conformance.report.hazards import explain_hazard, summarize_hazards
 from kubeproof.conformance.report.results import INDENT, format_result, make_printable
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
-from kubeproof.conformance.run.properties import ENDED_EARLY
+from kubeproof.conformance.run.properties import list_outside
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 
@@ -31,9 +31,8 @@ def format_exploration(result: Result, *, verbose: bool = False) -> list[str]:
         lines.append(f"{INDENT}prevented by: {make_printable(details.prevention)}")
     for spec, counts in (details.refines or {}).items():
         lines.append(INDENT + _format_refinement(spec, counts))
-    for id_, why in (details.not_judged or {}).items():
-        if not why.startswith(ENDED_EARLY):
-            lines.append(f"{INDENT}not checked: {make_printable(id_)}: {make_printable(why)}")
+    for id_, why in list_outside(result).items():
+        lines.append(f"{INDENT}not checked: {make_printable(id_)}: {make_printable(why)}")
     is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
     if result.verdict is Verdict.VIOLATED and details.as_expected is False and is_scenario:
         which = f" ({details.expected_property})" if details.expected_property else ""

@@ -51,7 +51,7 @@ from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import SEVERITY, Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import format_table
 
 FOLDER = Path(__file__).parent
@@ -61,9 +61,6 @@ IN_MESSAGE = {"event", "accepted", "node", "reason", "field", "expected", "seen"
 """Details of a rejected event, which the message says."""
 AS_USUAL = {"resumed", "local_step_seconds", "expected", "expected_property", "as_expected"}
 """Details of an exploration that matter only to programs, if the verdict is the expected one."""
-
-
-ORDER = Verdict.VIOLATED, Verdict.INVALID, Verdict.UNKNOWN, Verdict.HOLDS
 
 
 class Section(NamedTuple):
@@ -103,7 +100,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the page."""
     proofs = [result for result in results if _is_listed_proof(result)]
     others = [complete_incident(result) for result in results if not _is_listed_proof(result)]
-    others.sort(key=lambda result: ORDER.index(result.verdict))
+    others.sort(key=lambda result: -SEVERITY[result.verdict])
     page = _load_template().render(results=results, sections=[*map(_build_section, others)], proofs=_index_proofs(proofs))
     file.write(page.encode("utf-8", "replace"))
 

@@ -12,11 +12,16 @@ from dataclasses import replace
 
 from msgspec import UNSET
 
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
 
 ENDED_EARLY = "the search is incomplete"
 """How the reason begins for the properties that a violation or a limit has left unchecked. The verdict says that already."""
+AS_EXPECTED = "as_expected"
+"""The property of an input with an expected verdict, such as a scenario or a mutant: it gets that verdict."""
 _DECIDED = Verdict.HOLDS, Verdict.VIOLATED
 
 
@@ -31,6 +36,19 @@ def list_unchecked(result: Result) -> dict[str, str]:
     reasons |= result.details.not_judged or {}
     done = list_checked(result)
     return {name: why for name, why in reasons.items() if name not in done}
+
+
+def list_outside(result: Result) -> dict[str, str]:
+    """Return the unchecked properties without those before which the engine has stopped, as the verdict says that already."""
+    stopped = {name for gap in result.gaps if gap.kind is GapKind.STOPPED for name in gap.properties or ()}
+    return {name: why for name, why in list_unchecked(result).items() if name not in stopped}
+
+
+def restore_account(result: Result) -> Account:
+    """Return an account from which the verdicts of a result's properties follow, so that more can be added to it."""
+    checked = list_checked(result)
+    findings: list[AnyFinding] = [Finding(name, result.message) for name in checked if checked[name] is Verdict.VIOLATED]
+    return Account([*checked], findings, [*result.gaps], list_unchecked(result))
 
 
 def format_property_counts(result: Result) -> str:
@@ -78,10 +96,15 @@ def require_properties(result: Result, names: Iterable[str]) -> Result:
     # A violation or invalid input says more than a missing property, so only `holds` is replaced.
     if result.verdict is not Verdict.HOLDS or not missing:
         return result
-    details = result.details
-    details |= Details(properties=details.properties or {}, not_judged=(details.not_judged or {}) | missing)
-    reasons = "; ".join(f"{name} is required, but was not checked: {why}" for name, why in missing.items())
-    return _downgrade_to_unknown(replace(result, details=details), reasons)
+    account = restore_account(result)
+    account.outside |= missing
+    for name, why in missing.items():
+        account.gaps.append(Gap(GapKind.UNCHECKED, f"{name} is required, but was not checked: {why}", ()))
+    decision = decide(account)
+    parts = [decision.explain()]
+    if result.message and result.message not in missing.values():
+        parts.append(result.message)
+    return decision.make_result(result.subject, result.kind, result.details, message="; ".join(parts), seconds=result.seconds)
 
 
 def _downgrade_to_unknown(result: Result, reason: str) -> Result:
@@ -96,10 +119,9 @@ def list_property_ids(result: Result) -> list[str]:
 def report_unmatched_requirements(names: Iterable[str], results: Sequence[Result]) -> list[Result]:
     """Return an `unknown` result for each required property that no subject has, so that a misspelt name never passes."""
     known = dict.fromkeys(name for result in results for name in list_property_ids(result))
-    messages = {
-        name: f"no input has the required property {name}{suggest_similar(name, known)}" for name in names if name not in known
-    }
-    return [
-        set_only_property(Result(name, "requirement", Verdict.UNKNOWN, message=message), name)
-        for name, message in messages.items()
-    ]
+    unmatched = []
+    for name in dict.fromkeys(names):
+        if name not in known:
+            gap = Gap(GapKind.UNCHECKED, f"no input has the required property {name}{suggest_similar(name, known)}", (name,))
+            unmatched.append(decide(Account(gaps=[gap])).make_result(name, "requirement"))
+    return unmatched

@@ -32,6 +32,11 @@ class Verdict(StrEnum):
     """The input or an assumption is broken."""
 
 
+SEVERITY = {Verdict.HOLDS: 0, Verdict.UNKNOWN: 1, Verdict.INVALID: 2, Verdict.VIOLATED: 3}
+"""A violation stays true whatever is wrong with other inputs, so it is never hidden behind their verdicts."""
+EXIT_CODES = {Verdict.HOLDS: 0, Verdict.VIOLATED: 1, Verdict.UNKNOWN: 2, Verdict.INVALID: 3}
+
+
 class _MappingStructMeta(StructMeta, ABCMeta):
     """Lets a Struct inherit from Mapping, which has another metaclass."""
 
@@ -118,12 +123,8 @@ def exit_code(verdicts: Iterable[Verdict]) -> int:
 
     Code 4 is reserved for internal errors.
     """
-    seen = set(verdicts)
-    # A violation stays true whatever is wrong with other inputs, so it is never hidden behind their codes.
-    for verdict, code in ((Verdict.VIOLATED, 1), (Verdict.INVALID, 3), (Verdict.UNKNOWN, 2)):
-        if verdict in seen:
-            return code
-    return 0
+    worst = max(verdicts, key=SEVERITY.__getitem__, default=None)
+    return 0 if worst is None else EXIT_CODES[worst]
 
 
 class InvalidInput(Exception):

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.properties import record_verdicts
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.models.catalogue import NAMES, THEOREM, load
 
@@ -20,7 +22,7 @@ ALL_TAKEN = "every_action_is_taken"
 def check_action_coverage(explorations: Sequence[Result]) -> Result:
     """Return a result that holds if these explorations together take all actions."""
     if any(result.verdict is Verdict.UNKNOWN for result in explorations):
-        return Result("actions", "exploration", Verdict.UNKNOWN, message="not all scenarios were explored")
+        return report_gap("actions", "exploration", Gap(GapKind.STOPPED, "not all scenarios were explored"))
     taken = Counter[str]()
     for result in explorations:
         if isinstance(result.details, ExplorationDetails) and result.details.refines:
@@ -28,9 +30,8 @@ def check_action_coverage(explorations: Sequence[Result]) -> Result:
                 taken.update({f"{name}.{action}": steps for action, steps in counts.actions.items()})
     # The theorem has no mapping of its own: links tie it to raft, mvcc and api, which have one.
     actions = [f"{name}.{action}" for name in NAMES if name != THEOREM for action in load(name).actions]
-    if missing := [f"no scenario takes {action}" for action in actions if not taken[action]]:
-        return Result(
-            "actions", "exploration", Verdict.VIOLATED, ALL_TAKEN, "; ".join(missing), details=record_verdicts((), [ALL_TAKEN])
-        )
-    message = f"scenarios take all {len(actions)} actions of the specifications"
-    return Result("actions", "exploration", Verdict.HOLDS, None, message, details=record_verdicts([ALL_TAKEN], ()))
+    account = Account([ALL_TAKEN])
+    account.findings += [Finding(ALL_TAKEN, f"no scenario takes {action}") for action in actions if not taken[action]]
+    missing = "; ".join(finding.message for finding in account.findings)
+    message = missing or f"scenarios take all {len(actions)} actions of the specifications"
+    return decide(account).make_result("actions", "exploration", message=message)

@@ -10,9 +10,11 @@ from collections.abc import Callable, Sequence
 
 from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.workers.executor import Executor, WorkerLost
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
@@ -64,4 +66,6 @@ class Ahead:
         found = self._ready.get(subject)
         if isinstance(found, Exception):
             raise found
-        return found or Result(subject, self._kind, Verdict.UNKNOWN, message=self._lost)
+        if found is None:
+            return report_gap(subject, self._kind, Gap(GapKind.FAILED_WORK, self._lost))
+        return found

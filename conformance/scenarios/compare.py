@@ -27,10 +27,12 @@ from kubeproof.conformance.nodes.observable import Pairs
 from kubeproof.conformance.nodes.options import collect_all_options, refuse
 from kubeproof.conformance.nodes.outcome import Difference
 from kubeproof.conformance.nodes.random_walks import RandomWalks, remove_bounds, start_members
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import set_only_property
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
@@ -57,28 +59,26 @@ def compare(
     model = replace(build_raft_model(setup), symmetry=None, always=(), sometimes=(), recoverable=())
     exploration = Exploration(model, limits, threads=threads, progress=progress)
     agreement = Agreement(start_members(setup), make_compared_node(node, setup, collect_all_options(setup), node_options))
-    verdict = Verdict.HOLDS
-    message = ""
+    account = Account()
     try:
         with agreement.child:
             exploration.run()
             agreement.run(generate_questions(exploration, agreement.members), limits)
         if not agreement.asked and not agreement.differences:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
-        states = exploration.statistics.distinct
-        message = f"equal on all {agreement.asked:,} local transitions reachable in {states:,} global states"
+        account.checked.append(AGREEMENT)
     except LimitReached as limit:
-        verdict = Verdict.UNKNOWN
-        message = f"{limit} after {agreement.asked:,} local transitions"
+        account.gaps.append(Gap(GapKind.LIMIT, f"{limit} after {agreement.asked:,} local transitions", (AGREEMENT,)))
     differences = agreement.differences
     if differences:
-        verdict = Verdict.VIOLATED
         message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} behind them were not compared"
+        account.findings.append(Finding(AGREEMENT, message, evidence=differences))
     states = exploration.statistics.distinct
+    summary = f"equal on all {agreement.asked:,} local transitions reachable in {states:,} global states"
     details = ComparisonDetails(
         node, states=states, local_transitions=agreement.asked, differences=group_differences(differences)
     )
-    return _make_result(name, verdict, message, started_s, details)
+    return _make_result(name, account, started_s, details, summary)
 
 
 def compare_observable(
@@ -91,8 +91,7 @@ def compare_observable(
     refuse(setup, raft_nodes.UNSUPPORTED_SETTINGS, "only messages between members can be observed")
     theirs = raft_nodes.create_node_for_setup(node, setup, (), node_options)
     pairs = Pairs(raft_nodes.create_node_for_setup(REFERENCE, setup, setup.bugs, {}), theirs)
-    verdict = Verdict.HOLDS
-    message = ""
+    account = Account()
     states = 0
     with theirs if isinstance(theirs, Child) else nullcontext():
         differences = [difference for difference in map(pairs.compare_initial_states, setup.ids) if difference is not None]
@@ -102,23 +101,21 @@ def compare_observable(
             exploration = Exploration(model, limits, threads=1, progress=progress)
             try:
                 exploration.run()
+                account.checked.append(AGREEMENT)
             except LimitReached as limit:
-                verdict = Verdict.UNKNOWN
-                message = f"{limit} after {len(pairs.compared):,} local transitions"
+                reason = f"{limit} after {len(pairs.compared):,} local transitions"
+                account.gaps.append(Gap(GapKind.LIMIT, reason, (AGREEMENT,)))
             differences = pairs.list_differences()
             states = exploration.statistics.distinct
     compared = len(pairs.compared)
     if differences:
-        verdict = Verdict.VIOLATED
         message = f"{_summarize_differences(differences, compared)}; nothing behind them was compared"
-    elif verdict is Verdict.HOLDS:
-        if states == 1:
-            raise InvalidInput(name, None, NOTHING_HAPPENS)
-        message = (
-            f"equal in messages and public state on all {compared:,} local transitions reachable in {states:,} global states"
-        )
+        account.findings.append(Finding(AGREEMENT, message, evidence=differences))
+    elif states == 1 and not account.gaps:
+        raise InvalidInput(name, None, NOTHING_HAPPENS)
+    summary = f"equal in messages and public state on all {compared:,} local transitions reachable in {states:,} global states"
     details = ComparisonDetails(node, states=states, local_transitions=compared, differences=group_differences(differences))
-    return _make_result(name, verdict, message, started_s, details)
+    return _make_result(name, account, started_s, details, summary)
 
 
 def _summarize_differences(differences: Sequence[Difference], compared: int) -> str:
@@ -140,20 +137,20 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     walks = RandomWalks(
         setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, node_options)
     )
-    verdict = Verdict.UNKNOWN
-    message = f"equal on {steps:,} random steps, which proves nothing"
+    reason = f"equal on {steps:,} random steps, which proves nothing"
     difference = None
     try:
         difference = walks.run(steps, seed, limits)
     except LimitReached as limit:
-        message = f"{limit} after {walks.taken:,} random steps"
+        reason = f"{limit} after {walks.taken:,} random steps"
+    account = Account(gaps=[Gap(GapKind.LIMIT, reason, (AGREEMENT,))])
     if difference is not None:
-        verdict = Verdict.VIOLATED
         message = f"a difference after {len(difference.history)} steps of one member; found by {walks.taken:,} random ones"
+        account.findings.append(Finding(AGREEMENT, message, evidence=[difference]))
     details = ComparisonDetails(
         node, walked=walks.taken, seed=seed, differences=[] if difference is None else group_differences([difference])
     )
-    return _make_result(name, verdict, message, started_s, details)
+    return _make_result(name, account, started_s, details)
 
 
 def _load_setup(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
@@ -174,9 +171,10 @@ def make_compared_node(node: str, setup: Setup, options: Options, own: Options |
     return child
 
 
-def _make_result(name: str, verdict: Verdict, message: str, started_s: float, details: ComparisonDetails) -> Result:
-    broken = AGREEMENT if verdict is Verdict.VIOLATED else None
-    return set_only_property(Result(name, KIND, verdict, broken, message, time.perf_counter() - started_s, details), AGREEMENT)
+def _make_result(name: str, account: Account, started_s: float, details: ComparisonDetails, summary: str = "") -> Result:
+    decision = decide(account)
+    message = decision.explain() or summary
+    return decision.make_result(name, KIND, details, message=message, seconds=time.perf_counter() - started_s)
 
 
 def group_differences(differences: Iterable[Difference]) -> list[DifferenceGroup]:

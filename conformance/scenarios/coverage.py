@@ -16,7 +16,6 @@ from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Model
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.details.exploration import SearchBound
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.scenario import Scenario
 
@@ -61,8 +60,8 @@ def find_inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
     return reasons
 
 
-def collect_verdicts(scenario: Scenario, exploration: Search) -> tuple[dict[str, Verdict], dict[str, str]]:
-    """Return the verdicts after a complete search without a violation, and the unchecked properties with the reasons."""
+def find_unchecked(scenario: Scenario, exploration: Search) -> dict[str, str]:
+    """Return the properties that a complete search has not checked, each with the reason."""
     model = exploration.model
     unchecked = find_inapplicable(scenario, model)
     unchecked |= {id_: "its `when` is true in no state" for id_, applies in exploration.applies.items() if not applies}
@@ -71,9 +70,7 @@ def collect_verdicts(scenario: Scenario, exploration: Search) -> tuple[dict[str,
         for name in sorted({*goal.unfair} - events.keys()):
             if hint := suggest_similar(name, events):
                 unchecked[goal.id] = f"its `unfair` has {name}, which is no event{hint}"
-    missed = {witness.id for witness in model.sometimes} - exploration.witnessed.keys()
-    ids = [id_ for id_ in list_property_ids(model) if id_ not in unchecked]
-    return {id_: Verdict.VIOLATED if id_ in missed else Verdict.HOLDS for id_ in ids}, unchecked
+    return unchecked
 
 
 def explain_narrow_bounds(scenario: Scenario, exploration: Search, *, is_violated: bool) -> str | None:

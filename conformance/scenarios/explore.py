@@ -38,15 +38,18 @@ from kubeproof.conformance.proofs.custom_file import is_file_name
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, LastStep, RefinementCounts
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
-from kubeproof.conformance.scenarios.findings import Findings
+from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
@@ -87,8 +90,8 @@ class How:
     forbids: tuple[str, ...] = ()
 
 
-class Violation(NamedTuple):
-    """A violated property with its counterexample.
+class Counterexample(NamedTuple):
+    """A path of the model that violates a property.
 
     For a safety property, the last state of `way` is the bad one. A property of recovery or liveness is violated after that
     state, or in a run that repeats `loop` forever. Such a violation `needs_all_steps`: one that a bound has dropped might lead
@@ -155,7 +158,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     key = saving.compute_cache_key(scenario.code(), *scenario.identity()) if keeps_steps and tables else ""
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
-    findings = Findings(not_judged=coverage.find_inapplicable(scenario, model))
+    account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
     is_finished = True
     try:
         violation = _explore(exploration, limits)
@@ -169,36 +172,36 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         )
         if violation is None or lacking:
             confirm(model, None)
-            _conclude(findings, scenario, exploration, lacking)
-            findings.details |= _report_hazards(name, scenario, exploration, limits)
+            _conclude(account, scenario, exploration, lacking)
+            account.details |= _report_hazards(name, scenario, exploration, limits)
         else:
-            findings.details |= save_counterexample(name, scenario, model, violation)
-            findings.violate(violation.property, describe_violation(model, violation))
-        check_refinement(findings, exploration, limits)
+            account.details |= save_counterexample(name, scenario, model, violation)
+            account.findings.append(make_finding(model, violation))
+        check_refinement(account, exploration, limits)
         for mapping in mapping_files:
-            _check_custom_mapping(findings, name, scenario, exploration, mapping, limits)
-        if findings.details.complete:
-            refined = [
-                find_refinement_map(spec, model) for spec in specs if spec not in mapping_files and spec in findings.properties
-            ]
-            _check_goals(findings, name, scenario, refined, exploration, limits)
-        if findings.verdict is Verdict.HOLDS and not findings.properties:
-            findings.verdict = Verdict.UNKNOWN
-            findings.message = NOTHING_TO_CHECK
+            _check_custom_mapping(account, name, scenario, exploration, mapping, limits)
+        if account.details.complete:
+            decided = decide(account).properties
+            refined = [find_refinement_map(spec, model) for spec in specs if spec not in mapping_files and spec in decided]
+            _check_goals(account, name, scenario, refined, exploration, limits)
+        if account.is_clean:
+            account.outside |= dict.fromkeys(account.list_open(goals), "its specification does not apply")
+            if not account.checked:
+                account.gaps.append(Gap(GapKind.UNCHECKED, NOTHING_TO_CHECK))
     except NoCounterexample as violated:
-        findings.violate(violated.broken.property.id, str(violated))
-        findings.details.steps = violated.broken.depth
-        findings.not_judged |= dict.fromkeys(specs, str(violated.limit))
+        account.findings.append(Finding(violated.broken.property.id, str(violated), step=violated.broken.depth))
+        account.details.steps = violated.broken.depth
+        account.gaps.append(Gap(GapKind.LIMIT, str(violated.limit), account.list_open(specs)))
         is_finished = False  # the checkpoint stays, for a search with more time
-    except (LimitReached, WorkerLost) as limit:
-        if findings.verdict is Verdict.HOLDS:
-            findings.verdict = Verdict.UNKNOWN
-            findings.message = _describe_limit(limit, findings, exploration)
+    except (LimitReached, WorkerLost) as stop:
+        kind = GapKind.LIMIT if isinstance(stop, LimitReached) else GapKind.FAILED_WORK
+        if account.is_clean:
+            account.gaps.append(Gap(kind, _describe_limit(stop, account, exploration), ()))
             # The hazards found so far are at a small depth, so their paths are reconstructed without a limit.
-            findings.details |= _report_hazards(name, scenario, exploration, Limits())
+            account.details |= _report_hazards(name, scenario, exploration, Limits())
             is_finished = False
         else:
-            findings.not_judged |= dict.fromkeys(specs, str(limit))
+            account.gaps.append(Gap(kind, str(stop), account.list_open(specs)))
     if checkpoint is not None and is_finished:
         checkpoint.forget()
     computed = tables.steps.computed if tables else exploration.statistics.generated
@@ -206,23 +209,24 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     if key and tables and computed > recalled:
         known_steps.keep(key, tables.steps)
     as_pinned = scenario.get_pinned_count() in (None, exploration.statistics.distinct)
-    as_expected = (
-        as_pinned and scenario.expects(findings.verdict, findings.broken) and findings.not_judged.keys().isdisjoint(specs)
-    )
-    findings.details.bounds = coverage.describe_bounds(scenario, model, coverage.count_dropped_steps(exploration))
-    findings.details |= _collect_statistics(exploration) | ExplorationDetails(
+    has_all_specs = decide(account).not_judged.keys().isdisjoint(specs)
+    account.details.bounds = coverage.describe_bounds(scenario, model, coverage.count_dropped_steps(exploration))
+    account.details |= _collect_statistics(exploration) | ExplorationDetails(
         resumed=resumed,
         local_steps=computed - recalled,
         local_step_seconds=round(seconds, 3),
         expected=scenario.expected,
         expected_property=scenario.property,
-        as_expected=as_expected,
     )
     if scenario.system == "failover":
-        findings.details.settings = scenario.format_settings()
+        account.details.settings = scenario.format_settings()
     if release := scenario.find_release():
-        findings.details.release = release.label
-    return findings.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)
+        account.details.release = release.label
+    result = account.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)
+    if result.verdict is Verdict.HOLDS and scenario.expected is Verdict.VIOLATED:
+        result = replace(result, message=f"expected a violation of {scenario.property or 'a property'}, found none")
+    as_expected = as_pinned and has_all_specs and scenario.expects(result.verdict, result.property)
+    return replace(result, details=result.details | ExplorationDetails(as_expected=as_expected))
 
 
 def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> list[str]:
@@ -241,13 +245,13 @@ def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> l
     return goals
 
 
-def _describe_limit(limit: Exception, findings: Findings, search: Search) -> str:
-    if findings.details.complete:
+def _describe_limit(limit: Exception, account: SearchAccount, search: Search) -> str:
+    if account.details.complete:
         return f"{limit} before all steps and goals were checked: raise it, or explore a smaller size"
     return f"{limit} at depth {search.statistics.depth}"
 
 
-def _is_exhausted(violation: Violation | None) -> bool:
+def _is_exhausted(violation: Counterexample | None) -> bool:
     """Return whether the search has visited all states, so that its outcome depends on the steps that bounds have dropped."""
     return violation is None or violation.needs_all_steps
 
@@ -285,22 +289,22 @@ def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: 
     return DistributedExploration(model, limits, cluster.gather, cluster.size, processes=how.threads, progress=finish_level)
 
 
-def _explore(exploration: Search, limits: Limits) -> Violation | None:
+def _explore(exploration: Search, limits: Limits) -> Counterexample | None:
     """Explore everything, and make a counterexample for the first property that does not hold."""
     model = exploration.model
     try:
         exploration.run()
     except liveness.NotReached as broken:
-        return Violation(broken.property.id, broken.property.sentence, broken.lasso.way, broken.lasso.loop, False, True)
+        return Counterexample(broken.property.id, broken.property.sentence, broken.lasso.way, broken.lasso.loop, False, True)
     except Broken as broken:
         if isinstance(exploration, WholeExploration):
-            return Violation(broken.property.id, broken.property.sentence, exploration.find_path_to(broken.state), [], True)
+            return Counterexample(broken.property.id, broken.property.sentence, exploration.find_path_to(broken.state), [], True)
         numbered = exploration.stored is not None
         try:
             violated, way = (broken.property, way_to(exploration, broken.state)) if numbered else shortest(model, limits)
         except LimitReached as limit:
             raise NoCounterexample(broken, limit) from None
-        return Violation(violated.id, violated.sentence, way, [], violated in model.always)
+        return Counterexample(violated.id, violated.sentence, way, [], violated in model.always)
     return None
 
 
@@ -344,32 +348,28 @@ def _deny(sentence: str) -> str:
     return f"In no explored state is it true that {sentence[0].lower() + sentence[1:] if is_ordinary else sentence}"
 
 
-def _conclude(findings: Findings, scenario: Scenario, exploration: Search, lacking: str | None) -> None:
-    """Set the verdict of a complete search without a violation, from what it is `lacking`, its pinned count and its witnesses."""
-    findings.details.complete = True
+def _conclude(account: SearchAccount, scenario: Scenario, exploration: Search, lacking: str | None) -> None:
+    """Account for a complete search without a violation: what it is `lacking`, its pinned count and its witnesses."""
+    account.details.complete = True
     if exploration.model.validate is not None:
         exploration.model.validate(exploration.taken_steps())
     if lacking:
-        findings.verdict = Verdict.UNKNOWN
-        findings.message = lacking
+        account.gaps.append(Gap(GapKind.LIMIT, lacking))
         return
-    findings.properties, findings.not_judged = coverage.collect_verdicts(scenario, exploration)
+    account.outside = coverage.find_unchecked(scenario, exploration)
+    account.checked = [id_ for id_ in coverage.list_property_ids(exploration.model) if id_ not in account.outside]
     pinned = scenario.get_pinned_count()
     distinct = exploration.statistics.distinct
-    missed = [id_ for id_, verdict in findings.properties.items() if verdict is Verdict.VIOLATED]
     if pinned not in (None, distinct):
-        findings.violate(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}")
-    elif missed:
-        findings.verdict = Verdict.VIOLATED
-        findings.broken = NOT_WITNESSED
-        findings.message = f"never reached: {', '.join(missed)}"
-    elif scenario.expected is Verdict.VIOLATED:
-        findings.message = f"expected a violation of {scenario.property or 'a property'}, found none"
+        account.findings.append(Finding(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}"))
+    witnesses = [witness.id for witness in exploration.model.sometimes if witness.id in account.checked]
+    missed = [id_ for id_ in witnesses if id_ not in exploration.witnessed]
+    account.findings += [Finding(id_, f"never reached: {', '.join(missed)}", NOT_WITNESSED) for id_ in missed]
 
 
 def _make_refinement_check(
     own: Iterable[str], requested: Iterable[str], model: Model
-) -> Callable[[Findings, Search, Limits], None]:
+) -> Callable[[SearchAccount, Search, Limits], None]:
     """Make the function that checks the explored steps against specifications: the scenario's `own`, and the `requested` ones.
 
     A specification that does not apply to the model is reported as not checked. If all else holds, a requested one raises
@@ -379,7 +379,8 @@ def _make_refinement_check(
     for name in requested:
         find_refinement_map(name, model)
 
-    def check(findings: Findings, exploration: Search, limits: Limits) -> None:
+    def check(account: SearchAccount, exploration: Search, limits: Limits) -> None:
+        was_clean = account.is_clean
         sentences: list[str] = []
         refines: dict[str, RefinementCounts] = {}
         for name in dict.fromkeys((*own, *requested)):
@@ -387,56 +388,53 @@ def _make_refinement_check(
                 mapping = find_refinement_map(name, model)
                 refined = refine(mapping, model, exploration.taken_steps(), limits)
             except InvalidInput as problem:
-                if findings.verdict is Verdict.HOLDS and name in requested:
+                if account.is_clean and name in requested:
                     raise
-                findings.not_judged[name] = str(problem)
+                account.outside[name] = str(problem)
                 continue
             refines[name] = refined.make_details()
             if refined.refused:
                 lines = refined.describe_rejection(model)
                 summary = f"{len(refined.refused)} local steps are no steps of {name}: {lines[-1]}."
-                sentences += [" ".join([summary, *explain_hypotheses(mapping.specification, refined)]), *lines]
-                findings.properties[name] = Verdict.VIOLATED
-            elif findings.details.complete and findings.verdict is not Verdict.UNKNOWN:
-                findings.properties[name] = Verdict.HOLDS
+                message = " ".join([summary, *explain_hypotheses(mapping.specification, refined)])
+                sentences += [message, *lines]
+                account.findings.append(Finding(name, message, NOT_REFINED))
+            elif account.details.complete and not account.gaps:
+                account.checked.append(name)
         if refines:
-            findings.details.refines = refines
-        if findings.verdict is Verdict.HOLDS and sentences:
-            findings.verdict = Verdict.VIOLATED
-            findings.broken = NOT_REFINED
-            findings.message = sentences[0]
-            findings.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
+            account.details.refines = refines
+        if was_clean and sentences:
+            account.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
 
     return check
 
 
-def _check_custom_mapping(findings: Findings, name: str, scenario: Scenario, search: Search, file: str, limits: Limits) -> None:
+def _check_custom_mapping(
+    account: SearchAccount, name: str, scenario: Scenario, search: Search, file: str, limits: Limits
+) -> None:
     """Check a model that holds so far against the specification of a user's mapping."""
-    if findings.verdict is not Verdict.HOLDS:
+    if not account.is_clean:
         return
     model = search.model
     with import_mapping(file) as mapping:
         compared = compare(mapping, model, limits)
         if not compared.problem:
-            _check_goals(findings, name, scenario, [mapping], search, limits)
+            _check_goals(account, name, scenario, [mapping], search, limits)
     spec = mapping.specification.name
-    findings.details.refines = (findings.details.refines or {}) | {file: compared.make_details()}
+    account.details.refines = (account.details.refines or {}) | {file: compared.make_details()}
     if compared.problem:
-        findings.details |= save_counterexample(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
-        findings.details.replay = UNSET  # a replay has no mapping, so it would not find this
-        findings.verdict = Verdict.VIOLATED
-        findings.broken = NOT_REFINED
-        findings.message = f"The model departs from {spec} after {format_step_count(len(compared.way))}: {compared.problem}."
-        findings.properties[file] = Verdict.VIOLATED
+        account.details |= save_counterexample(name, scenario, model, Counterexample(NOT_REFINED, "", compared.way, [], False))
+        account.details.replay = UNSET  # a replay has no mapping, so it would not find this
+        message = f"The model departs from {spec} after {format_step_count(len(compared.way))}: {compared.problem}."
+        account.findings.append(Finding(file, message, NOT_REFINED, step=len(compared.way)))
     elif any(compared.actions.values()):
-        findings.properties[file] = Verdict.HOLDS
-    elif findings.verdict is Verdict.HOLDS:
-        findings.verdict = Verdict.UNKNOWN
-        findings.message = f"{file} maps all states to the same one, so {spec} binds no step"
+        account.checked.append(file)
+    else:
+        account.gaps.append(Gap(GapKind.UNCHECKED, f"{file} maps all states to the same one, so {spec} binds no step", ()))
 
 
 def _check_goals(
-    findings: Findings,
+    account: SearchAccount,
     name: str,
     scenario: Scenario,
     mappings: Sequence[RefinementMap | StateMapping],
@@ -445,7 +443,7 @@ def _check_goals(
 ) -> None:
     """Check the theorems of specifications against which all steps of a complete search were checked.
 
-    A run that misses a goal says more than a rejected step or another number of states, so it becomes the verdict.
+    A run that misses a goal says more than a rejected step or another number of states, so it becomes the main finding.
     """
     wanted = [mapping for mapping in mappings if list_theorems(mapping).keys() - scenario.leaves_out]
     outcomes = check_theorems(wanted, search, limits)
@@ -454,31 +452,32 @@ def _check_goals(
             if id_ in scenario.leaves_out:
                 continue
             lasso, unchecked, is_open = outcomes[id_]
-            violation = lasso and Violation(id_, theorem.sentence, *lasso, False, True, (mapping.specification.name,))
+            violation = lasso and Counterexample(id_, theorem.sentence, *lasso, False, True, (mapping.specification.name,))
             hazard = None if id_ in scenario.forbid else _find_hazard(mapping, theorem.name, search.model)
             if unchecked:
-                findings.not_judged[id_] = unchecked
-                if is_open and findings.verdict is Verdict.HOLDS:
-                    findings.verdict = Verdict.UNKNOWN
-                    findings.message = f"{id_} was not checked, as {unchecked}: {UNCHECKED_GOAL_HINT}"
+                account.outside[id_] = unchecked
+                if is_open and account.is_clean:
+                    reason = f"{id_} was not checked, as {unchecked}: {UNCHECKED_GOAL_HINT}"
+                    account.gaps.append(Gap(GapKind.UNSETTLED, reason, ()))
             elif hazard is not None:
-                findings.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
+                account.outside[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
                 entry = ExploredHazard(id_, f"No explored run misses this goal: {theorem.sentence}")
                 entry.prevention = search.model.preventions.get(hazard)
                 if violation:
                     _attach_missed_goal(entry, name, scenario, search.model, violation)
-                findings.details.observable = [*(findings.details.observable or ()), entry]
+                account.details.observable = [*(account.details.observable or ()), entry]
             elif violation is None:
-                findings.properties[id_] = Verdict.HOLDS
-            elif findings.broken in outcomes:
-                # An earlier goal has already supplied the verdict and the counterexample.
-                findings.properties[id_] = Verdict.VIOLATED
+                account.checked.append(id_)
+            elif any(finding.property in outcomes for finding in account.findings):
+                # An earlier goal has already supplied the counterexample.
+                account.findings.append(Finding(id_, theorem.sentence, step=len(violation.way)))
             else:
-                findings.details |= save_counterexample(name, scenario, search.model, violation)
+                account.details |= save_counterexample(name, scenario, search.model, violation)
                 if isinstance(mapping, StateMapping):
-                    findings.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
+                    account.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
                 ending = "a fair loop follows" if violation.loop else "no step has to follow"
-                findings.violate(id_, f"{theorem.sentence} Violated after {format_step_count(len(violation.way))}: {ending}.")
+                message = f"{theorem.sentence} Violated after {format_step_count(len(violation.way))}: {ending}."
+                account.findings.insert(0, Finding(id_, message, step=len(violation.way)))
 
 
 def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Model) -> str | None:
@@ -487,7 +486,7 @@ def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Mod
     return next((hazard.id for hazard in model.observable if hazard.id in refuting), None)
 
 
-def _attach_missed_goal(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, missed: Violation) -> None:
+def _attach_missed_goal(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, missed: Counterexample) -> None:
     """Mark a hazard as reached by a run that misses a goal."""
     way = [*missed.way, *missed.loop]
     path = _write_run(name, f"-{missed.property}", scenario, model, way, missed.refines)
@@ -522,22 +521,23 @@ def _list_never_taken(counts: Counter[str]) -> list[str]:
 # ---- the counterexample
 
 
-def describe_violation(model: Model, violation: Violation) -> str:
+def make_finding(model: Model, violation: Counterexample) -> AnyFinding:
     """Return what should hold, after how many steps it does not, and for which objects if the model names them."""
     narration = recorded.narrate_path(model, violation.way)
     conflict = f": {narration[-1].conflict}" if narration and narration[-1].conflict else ""
-    return f"{violation.sentence} Violated after {format_step_count(len(violation.way))}{conflict}."
+    message = f"{violation.sentence} Violated after {format_step_count(len(violation.way))}{conflict}."
+    return Finding(violation.property, message, step=len(violation.way))
 
 
-def save_counterexample(name: str, scenario: Scenario, model: Model, violation: Violation) -> ExplorationDetails:
+def save_counterexample(name: str, scenario: Scenario, model: Model, violation: Counterexample) -> ExplorationDetails:
     """Keep the path as a Run, which the trace checker must reject if a safety property is violated, and accept otherwise."""
     way = [*violation.way, *violation.loop]
     confirm(model, way)
     path = _write_run(name, "", scenario, model, way, violation.refines)
     if model.record is not None:
-        wanted = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
+        expected = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
         checked = check_file(str(path), "run", Limits())
-        assert checked.verdict is wanted, (
+        assert checked.verdict is expected, (
             f"the trace checker says {checked.verdict} of the counterexample {path}: {checked.message}"
         )
     return ExplorationDetails(

@@ -1,43 +1,42 @@
-"""The mutable builder of the result of `kubeproof explore`.
+"""The account of one run of `kubeproof explore`, with the details of its result.
 
-The search, the refinement check and the liveness check each add their verdicts (explore.py, walk.py). A violation or a limit
-can end them early, so any property without a verdict is finally reported as not checked, with the reason.
+The search, the refinement check and the liveness check each add to it (explore.py, walk.py). A finding or a gap can end them
+early, so the properties that none has come to are finally reported as not checked.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.properties import ENDED_EARLY
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import Result
 
 
 @dataclass(slots=True)
-class Findings:
-    """The overall verdict with the `broken` property, the verdict of each checked property, and why others were not checked."""
+class SearchAccount(Account):
+    """A finding's code, if it has one, is the `property` that the result names and that scenario files expect."""
 
-    verdict: Verdict = Verdict.HOLDS
-    broken: str | None = None
-    message: str = ""
-    properties: dict[str, Verdict] = field(default_factory=dict)
-    not_judged: dict[str, str] = field(default_factory=dict)
     details: ExplorationDetails = field(
         default_factory=lambda: ExplorationDetails(complete=False, counterexample=None, steps=None)
     )
 
-    def violate(self, id_: str, message: str) -> None:
-        """Make the violation of a property the verdict."""
-        self.verdict = Verdict.VIOLATED
-        self.broken = id_
-        self.message = message
-        self.properties[id_] = Verdict.VIOLATED
+    @property
+    def is_clean(self) -> bool:
+        """Whether there is neither a finding nor a gap so far."""
+        return not (self.findings or self.gaps)
+
+    def list_open(self, ids: Iterable[str]) -> tuple[str, ...]:
+        """Return those of these properties about which nothing was reported."""
+        decision = decide(self)
+        return tuple(id_ for id_ in ids if id_ not in decision.properties and id_ not in decision.not_judged)
 
     def make_result(self, name: str, ids: Iterable[str], seconds: float) -> Result:
-        """Make the result. Those of the properties `ids` that have no verdict are listed as not checked."""
-        cause = self.message if self.broken is None else f"{self.broken} is violated"
-        lacking = dict.fromkeys(ids, f"{ENDED_EARLY}: {cause}") | self.not_judged
-        unchecked = {id_: why for id_, why in lacking.items() if id_ not in self.properties}
-        verdicts = Details(properties=dict(self.properties), not_judged=unchecked)
-        return Result(name, "exploration", self.verdict, self.broken, self.message, seconds, self.details | verdicts)
+        """Return the result for a model with the properties `ids`."""
+        violated = next((finding.code or finding.property for finding in self.findings), None)
+        if remaining := self.list_open(ids):
+            cause = f"{violated} is violated" if violated else decide(self).explain()
+            self.gaps.append(Gap(GapKind.STOPPED, f"the search is incomplete: {cause}", remaining))
+        return replace(decide(self).make_result(name, "exploration", self.details, seconds=seconds), property=violated)

@@ -21,7 +21,7 @@ from kubeproof.conformance.explore.system import (
     Model,
 )
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.own_system import add_model_checks
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 
@@ -62,7 +62,7 @@ class OwnModel(NamedTuple):
         called = f"{self.file.path.name}:{self.function}"
         if system is not None and system.partition(":")[2] != self.function:
             raise InvalidInput("--model", None, f"expected the model of the Run, {system}, got {called}")
-        own = OwnScenario(called, Verdict.HOLDS, dict(size), dict(options), build=self.build, files=self.file.list_source_files)
+        own = OwnScenario(called, size=dict(size), options=dict(options), build=self.build, files=self.file.list_source_files)
         return validate_scenario(self.path, own, settings)
 
 

@@ -81,7 +81,7 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
             require_no_program(options.node)
     scenario = Scenario(
         header.system,
-        Verdict.VIOLATED,
+        expected=Verdict.VIOLATED,
         size=options.size,
         options=options.options,
         bugs=options.bugs,

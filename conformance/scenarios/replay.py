@@ -17,9 +17,12 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, load_simulation
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import ReplayMismatch
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import Event, Header, RunReader
@@ -44,9 +47,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     """
     started = time.perf_counter()
     details = ReplayDetails(events=0, line=None, steps=None, evidence=[])
-    verdict = Verdict.HOLDS
-    broken = None
-    message = ""
+    account = Account()
     try:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
         if run.header.system == incidents.SYSTEM:
@@ -56,19 +57,16 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
                 _compare(path, run, _choose_replayer(path, run.header, limits, node, own), details)
         if _is_of_kubernetes(run.header):
             details.release = Release.parse(run.header.options.get("release") or MIXED).label
+        account.checked.append(REPLAY)
     except ReplayMismatch as different:
-        verdict = Verdict.VIOLATED
-        broken = REPLAY
-        message = str(different)
+        account.findings.append(Finding(REPLAY, str(different)))
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
     except InvalidInput as error:
-        verdict = Verdict.INVALID
-        message = shortened(str(error))
         details.line = error.line
+        return Result(path, REPLAY, Verdict.INVALID, None, shortened(str(error)), time.perf_counter() - started, details)
     except LimitReached as limit:
-        verdict = Verdict.UNKNOWN
-        message = str(limit)
-    return Result(path, REPLAY, verdict, broken, message, time.perf_counter() - started, details)
+        account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
+    return decide(account).make_summary(path, REPLAY, details, seconds=time.perf_counter() - started)
 
 
 def _is_of_kubernetes(header: Header) -> bool:

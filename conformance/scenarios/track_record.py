@@ -15,13 +15,19 @@ from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.nodes.catalogue import explain_not_installed
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, list_shipped, load, resolve_bug_name
+
+FOUND = "bug_is_found"
+"""The property of a check: it finds the bug, and nothing without it."""
 
 
 def load_bugs() -> dict[str, Scenario]:
@@ -92,7 +98,7 @@ def check_bug_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
     how = How(refines=tuple(refused_by))
     off = explore_scenario(f"{id_} (control)", scenario.control(), limits, how)
     on = explore_scenario(id_, scenario, limits, how)
-    verdict, message = _decide_verdict(scenario, off, on)
+    decision = decide(_compare_runs(scenario, off, on))
     with_bug = on.get_details(ExplorationDetails)
     details = BugDetails(
         bug=id_,
@@ -110,27 +116,29 @@ def check_bug_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
         replay=with_bug.replay or None,
         release=with_bug.release,
     )
-    return Result(id_, "bug", verdict, scenario.property, message, time.perf_counter() - started, details)
+    result = decision.make_summary(id_, "bug", details, seconds=time.perf_counter() - started)
+    return replace(result, property=scenario.property)
 
 
-def _decide_verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]:
+def _compare_runs(scenario: Scenario, off: Result, on: Result) -> Account:
+    """Compare the explorations without and with the bug with what the scenario expects of them."""
     for which, result in (("off", off), ("on", on)):
         if result.verdict is Verdict.UNKNOWN:
-            return Verdict.UNKNOWN, f"{which}: {result.message}"
+            return Account(gaps=[result.gaps[0]._replace(reason=f"{which}: {result.message}")])
+    account = Account([FOUND])
     if off.verdict is not Verdict.HOLDS:
-        return Verdict.VIOLATED, f"off: expected holds, got {off.property}: {off.message}"
+        account.findings.append(Finding(FOUND, f"off: expected holds, got {off.property}: {off.message}"))
     if not scenario.expects(on.verdict, on.property):
-        return (
-            Verdict.VIOLATED,
-            f"on: expected a violation of {scenario.property}, got {on.property or on.verdict}: {on.message}",
-        )
-    if scenario.bug is None:
-        return Verdict.HOLDS, ""
+        message = f"on: expected a violation of {scenario.property}, got {on.property or on.verdict}: {on.message}"
+        account.findings.append(Finding(FOUND, message))
+    if scenario.bug is None or account.findings:
+        return account
     refines = on.get_details(ExplorationDetails).refines or {}
     for spec, reason in scenario.bug.refused_by.items():
         if spec not in refines:
-            return Verdict.UNKNOWN, f"on: not checked by {spec}: {list_unchecked(on)[spec]}"
-        reasons = refines[spec].refused_by
-        if reason not in reasons:
-            return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(reasons) or 'none'}"
-    return Verdict.HOLDS, ""
+            why = list_unchecked(on).get(spec) or on.gaps[0].reason
+            account.gaps.append(Gap(GapKind.UNCHECKED, f"on: not checked by {spec}: {why}"))
+        elif reason not in refines[spec].refused_by:
+            got = ", ".join(refines[spec].refused_by) or "none"
+            account.findings.append(Finding(FOUND, f"on: expected steps rejected by {reason} of {spec}, got {got}"))
+    return account

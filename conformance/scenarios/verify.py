@@ -25,13 +25,16 @@ from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.properties import list_checked, list_unchecked
+from kubeproof.conformance.run.properties import AS_EXPECTED, restore_account
 from kubeproof.conformance.run.unfinished import UnfinishedResults
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -136,11 +139,11 @@ def _check_recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     if result.verdict is Verdict.UNKNOWN:
         return replace(result, subject=f"traces/{row.file}")
     wrong = [f"{name}: expected {expected}, got {got}" for name, (expected, got) in facts.items() if expected != got]
-    verdict = Verdict.VIOLATED if wrong else Verdict.HOLDS
+    decision = decide(Account([AS_EXPECTED], [Finding(AS_EXPECTED, difference) for difference in wrong]))
     message = "; ".join(wrong) or f"{row.verdict} as recorded" + (f" ({row.property}, line {row.line})" if row.property else "")
     seconds = time.perf_counter() - started
     summary = CheckDetails(events=details.events, properties=details.properties, not_judged=details.not_judged)
-    return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, summary)
+    return decision.make_summary(f"traces/{row.file}", "check", summary, message=message, seconds=seconds)
 
 
 def list_real_traces(folder: Path) -> list[Path]:
@@ -162,8 +165,9 @@ def replay_real_traces(folder: Path, limits: Callable[[], Limits], executor: Exe
         failures = [result for result in results if result.verdict is not Verdict.HOLDS]
         message = f"the reference agrees with {len(results)} traces"
         seconds = sum(result.seconds for result in results)
-        details = CheckDetails(recordings=len(results)) | _merge_properties(results)
-        yield from failures or [Result(str(component), "check", Verdict.HOLDS, None, message, seconds, details)]
+        details = CheckDetails(recordings=len(results))
+        merged = decide(_merge_accounts(results)).make_result(str(component), "check", details, message=message, seconds=seconds)
+        yield from failures or [merged]
 
 
 def _replay_by_name(name: str, limits: Limits) -> Result:
@@ -219,10 +223,13 @@ def _verify_scenario(name: str, limits: Limits) -> Result:
     if result.verdict is Verdict.UNKNOWN:
         return result
     details = result.get_details(ExplorationDetails)
-    verdict = Verdict.HOLDS if details.as_expected else Verdict.VIOLATED
-    if verdict is Verdict.HOLDS and details.counterexample:
+    account = Account([AS_EXPECTED], gaps=[gap for gap in result.gaps if gap.kind in (GapKind.LIMIT, GapKind.FAILED_WORK)])
+    if not (details.as_expected or account.gaps):
+        account.findings.append(Finding(AS_EXPECTED, f"expected otherwise: {result.message}"))
+    elif details.counterexample:
         shutil.rmtree(Path(details.counterexample).parent)  # the counterexample is expected, so it is not kept
-    message = f"{result.verdict} as expected" if verdict is Verdict.HOLDS else f"expected otherwise: {result.message}"
+    decision = decide(account)
+    message = decision.explain() or f"{result.verdict} as expected"
     summary = ExplorationDetails(
         distinct=details.distinct,
         generated=details.generated,
@@ -232,7 +239,7 @@ def _verify_scenario(name: str, limits: Limits) -> Result:
         properties=details.properties,
         not_judged=details.not_judged,
     )
-    return Result(result.subject, "exploration", verdict, None, message, result.seconds, summary)
+    return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
 
 
 def run_simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
@@ -252,8 +259,10 @@ def simulate_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor 
             return result
         results.append(result)
     events = sum(result.get_details(SimulationDetails).events or 0 for result in results)
-    details = SimulationDetails(seeds=seeds, events=events) | _merge_properties(results)
-    return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - started, details)
+    details = SimulationDetails(seeds=seeds, events=events)
+    return decide(_merge_accounts(results)).make_result(
+        "raft, varied", "simulation", details, seconds=time.perf_counter() - started
+    )
 
 
 def simulate_system(name: str, limits: Limits) -> Result:
@@ -263,8 +272,10 @@ def simulate_system(name: str, limits: Limits) -> Result:
     return replace(result, subject=name)
 
 
-def _merge_properties(results: Sequence[Result]) -> Details:
-    """Return the details that say which properties any of these results has checked, and which none has."""
-    properties = {name: verdict for result in results for name, verdict in list_checked(result).items()}
-    not_judged = {name: why for result in results for name, why in list_unchecked(result).items() if name not in properties}
-    return Details(properties=properties, not_judged=not_judged)
+def _merge_accounts(results: Sequence[Result]) -> Account:
+    """Return one account of these results, in which a property is checked if any of them has checked it."""
+    account = Account()
+    for result in results:
+        account.extend(restore_account(result))
+    account.outside = {name: why for name, why in account.outside.items() if name not in account.checked}
+    return account

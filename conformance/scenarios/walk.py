@@ -12,11 +12,12 @@ import msgspec
 
 from kubeproof.conformance.explore.walks import LENGTH, Walker
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios import coverage
-from kubeproof.conformance.scenarios.explore import Violation, describe_violation, save_counterexample
-from kubeproof.conformance.scenarios.findings import Findings
+from kubeproof.conformance.scenarios.explore import Counterexample, make_finding, save_counterexample
+from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 
@@ -26,25 +27,25 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *forbids])
     model = scenario.model()
     walker = Walker(model, seed, limits)
-    message = f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"
-    findings = Findings(Verdict.UNKNOWN, message=message, not_judged=coverage.find_inapplicable(scenario, model))
+    account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
+    reason = f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"
     try:
-        counterexample = walker.walk(walks)
-        if counterexample is not None:
-            violation = Violation(
-                counterexample.property.id, counterexample.property.sentence, counterexample.way, [], is_safety=True
-            )
-            findings.details |= save_counterexample(name, scenario, model, violation)
-            findings.details.walks = counterexample.walks
-            findings.violate(violation.property, describe_violation(model, violation))
-        elif all(invariant.id in findings.not_judged for invariant in model.always):
-            findings.message = "nothing could fail: expected a property that applies in always, as walks check no others"
+        found = walker.walk(walks)
+        if found is not None:
+            violation = Counterexample(found.property.id, found.property.sentence, found.way, [], is_safety=True)
+            account.details |= save_counterexample(name, scenario, model, violation)
+            account.details.walks = found.walks
+            account.findings.append(make_finding(model, violation))
+        elif all(invariant.id in account.outside for invariant in model.always):
+            reason = "nothing could fail: expected a property that applies in always, as walks check no others"
         elif not walker.taken:
-            findings.message = "no walk takes a step: expected an event that is enabled within the bounds"
+            reason = "no walk takes a step: expected an event that is enabled within the bounds"
     except LimitReached as limit:
-        findings.message = str(limit)
-    findings.details.bounds = coverage.describe_bounds(scenario, model, walker.dropped)
-    findings.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
+        reason = str(limit)
+    if not account.findings:
+        account.gaps.append(Gap(GapKind.LIMIT, reason))
+    account.details.bounds = coverage.describe_bounds(scenario, model, walker.dropped)
+    account.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
     if release := scenario.find_release():
-        findings.details.release = release.label
-    return findings.make_result(name, [*coverage.list_property_ids(model), *scenario.refines], time.perf_counter() - started)
+        account.details.release = release.label
+    return account.make_result(name, [*coverage.list_property_ids(model), *scenario.refines], time.perf_counter() - started)
