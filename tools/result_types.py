@@ -52,7 +52,7 @@ def list_common_fields() -> list[Field]:
     """Return the fields that a result of any kind has."""
     meanings = _read_docstrings(Result)
     types = get_type_hints(Result)
-    del types["details"], types["gaps"]  # `--json` has neither under this name.
+    del types["details"], types["gaps"], types["input_error"]  # `--json` has none of them under this name.
     return [*(Field(name, type_, False, meanings.get(name, "")) for name, type_ in types.items()), *list_fields(Details)]
 
 

@@ -167,7 +167,7 @@ class Job(NamedTuple):
         try:
             return self.judge(self.subject, limits)
         except InvalidInput as error:
-            return Result(self.subject, self.kind, Verdict.INVALID, message=str(error), seconds=time.perf_counter() - begun)
+            return error.make_result(self.subject, self.kind, seconds=time.perf_counter() - begun)
         except Exception as error:
             return report_gap(self.subject, self.kind, Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))
 

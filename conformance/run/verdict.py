@@ -12,7 +12,7 @@ from abc import ABCMeta
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Self, TypeVar
+from typing import NamedTuple, Self, TypeVar
 
 import msgspec
 from msgspec import UNSET, Struct, StructMeta, UnsetType, structs
@@ -72,6 +72,14 @@ class Details(Mapping[str, object], Struct, metaclass=_MappingStructMeta, kw_onl
 DetailsT = TypeVar("DetailsT", bound=Details)
 
 
+class InputError(NamedTuple):
+    """The arguments of InvalidInput, as a result keeps them."""
+
+    where: str
+    line: int | None
+    problem: str
+
+
 @dataclass(frozen=True, slots=True)
 class Result:
     """The verdict on one input, with its explanation."""
@@ -92,6 +100,8 @@ class Result:
     """The fields that this kind adds. A mapping of JSON values is converted to the type of the kind."""
     gaps: tuple[Gap, ...] = ()
     """What is missing of the work. `--json` has the reasons in the message and in `not_judged`."""
+    input_error: InputError | None = None
+    """What the message of an `invalid` result is made of."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.details, Details):
@@ -140,6 +150,12 @@ class InvalidInput(Exception):
     def __str__(self) -> str:
         where, line, problem = self.args
         return f"{where}: {problem}" if line is None else f"{where}:{line}: {problem}"
+
+    def make_result(self, subject: str, kind: str, details: Details | None = None, *, seconds: float = 0.0) -> Result:
+        """Return the `invalid` result of an input with this error."""
+        if details is None:
+            details = Details()
+        return Result(subject, kind, Verdict.INVALID, None, str(self), seconds, details, input_error=InputError(*self.args))
 
 
 # The maximum length of text from the input that a message repeats.

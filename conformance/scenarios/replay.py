@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from functools import partial
 from itertools import tee
 from typing import NamedTuple
@@ -63,7 +64,8 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
     except InvalidInput as error:
         details.line = error.line
-        return Result(path, REPLAY, Verdict.INVALID, None, shortened(str(error)), time.perf_counter() - started, details)
+        invalid = error.make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
+        return replace(invalid, message=shortened(invalid.message))
     except LimitReached as limit:
         account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
     return decide(account).make_summary(path, REPLAY, details, seconds=time.perf_counter() - started)
