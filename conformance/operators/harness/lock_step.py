@@ -20,12 +20,14 @@ from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, wait_until_idle
 from kubeproof.conformance.operators.harness.inputs import ERRORS_S
 from kubeproof.conformance.operators.harness.log import Log
+from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.requests import Requests
 from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED
 from kubeproof.conformance.operators.harness.service import DENIAL, Outcome, Service
 from kubeproof.conformance.operators.harness.silence import Silence
 from kubeproof.conformance.serve.manifests import message_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import items
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.watch import Event
 
@@ -346,6 +348,15 @@ class LockStep:
             self._log.note_success(_describe_call(call))
         elif call.resource and (response.code, verb) != (409, "create") and not DENIAL.search(message_of(response)):
             self._log.note_failure(_describe_call(call), response.code, message_of(response))
+        if response.code >= 400 and call.request.method != "GET" and self._cluster.replacement.names:
+            self._log.errors[self._make_error(call, response)] = None
+
+    def _make_error(self, call: Call, response: Response) -> ErrorResponse:
+        attributes = call.attributes
+        key = Key(call.resource, attributes.namespace, attributes.name)
+        fields = tuple(cause["field"] for cause in items(response.body, "details", "causes") if "field" in cause)
+        position = len(self._cluster.writes)
+        return ErrorResponse(self._cluster.step, position, attributes.verb, key, attributes.subresource, response.code, fields)
 
     def _respond(self, replica: Replica, call: Call, outcome: Outcome) -> None:
         response = outcome.result

@@ -11,7 +11,15 @@ from collections import Counter, deque
 from typing import Literal
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Entry, FailedRequest, OnlineChecker, Reason
+from kubeproof.conformance.operators.harness.record import (
+    OPERATOR,
+    Ending,
+    Entry,
+    ErrorResponse,
+    FailedRequest,
+    OnlineChecker,
+    Reason,
+)
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.server import only_updates_times
 
@@ -41,6 +49,7 @@ class Log:
         """How long the operator was idle before each of its writes."""
         self.failed: dict[tuple[int, str], FailedRequest] = {}
         """By step and request, those whose last attempt has failed."""
+        self.errors: dict[ErrorResponse, None] = {}
         self.judged = 0
         """The number of writes that have been checked."""
         self._cluster = cluster

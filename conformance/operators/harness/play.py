@@ -191,6 +191,7 @@ class Execution:
             unserved=tuple(self._service.unserved),
             skipped_steps=tuple(self._skipped),
             failed_requests=tuple(self._log.failed.values()),
+            errors=tuple(self._log.errors),
             watched_since=self._service.watched_since,
             restarted=self._restarted,
         )

@@ -89,6 +89,21 @@ class FailedRequest(NamedTuple):
     position: int
 
 
+class ErrorResponse(NamedTuple):
+    """An error that a replica has got for a write request after `position` writes, from the API server or by a fault.
+
+    The `key` of a creation has no name, unless it is of a subresource. `fields` are those that validation has rejected.
+    """
+
+    step: int
+    position: int
+    verb: str
+    key: Key
+    subresource: str
+    code: int
+    fields: tuple[str, ...] = ()
+
+
 class Entry(NamedTuple):
     """Something that has happened after `position` writes.
 
@@ -188,6 +203,8 @@ class Record(NamedTuple):
     unserved: tuple[str, ...] = ()
     """The paths of Kubernetes' own collections that the operator has asked for, and that the cluster lacks."""
     failed_requests: tuple[FailedRequest, ...] = ()
+    errors: tuple[ErrorResponse, ...] = ()
+    """If the command replaces a component, the errors that its write requests have got."""
     watched_since: Mapping[str, int] = {}
     """The resources that the operator has watched, each with the first such step."""
     restarted: State | None = None
