@@ -21,10 +21,10 @@ class Views:
 
     def __init__(self, setup: Mapping[Key, Object], recorded: Sequence[RecordedWrite]) -> None:
         self._recorded = recorded
-        self.writes = [Write(write.controller, _get_kind(write.key), write.old, write.new) for write in recorded]
+        self.writes = [Write(write.controller, get_kind(write.key), write.old, write.new) for write in recorded]
         self._store = Store()
         for key, value in setup.items():
-            self._store.add(0, Write("", _get_kind(key), None, value))
+            self._store.add(0, Write("", get_kind(key), None, value))
         for number, write in enumerate(self.writes, 1):
             self._store.add(number, write)
 
@@ -68,7 +68,7 @@ class Views:
                 yield Objects({kind: dict(values) for kind, values in changes.items()}, self._store, index)
 
 
-def _get_kind(key: Key) -> str:
+def get_kind(key: Key) -> str:
     """Return the plural of a built-in kind. A custom one keeps its group, since it may have the same plural."""
     plural, _, group = key.resource.partition(".")
     return plural if "." not in group or group.endswith(".k8s.io") else key.resource

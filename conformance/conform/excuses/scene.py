@@ -1,0 +1,114 @@
+"""Defines the Scene, which is all that the cause of an excuse may look at, and applies excuses to the findings of a test.
+
+A scene has writes, faults and errors as data. It has no sentences, and nothing that happens after the step of its finding.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from kubeproof.conformance.conform.components import find_version
+from kubeproof.conformance.conform.specifications.views import Views, get_kind
+from kubeproof.conformance.operators.harness.in_process import REFERENCE
+from kubeproof.conformance.operators.harness.inputs import Operator
+from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
+from kubeproof.conformance.run.findings import Excuse, Finding, Version, apply_excuses
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.impl.release import MIXED, Release
+
+
+class Scene:
+    """A test up to the end of a step. A *position* is a number of writes, and so the index of the next one.
+
+    A wrong state is found again after each step that leaves it so. `wrong_steps` are all steps with the same finding.
+    """
+
+    def __init__(
+        self, operator: Operator, setup: Mapping[Key, Object], record: Record, step: int, wrong_steps: Collection[int | None]
+    ) -> None:
+        self.step = step
+        self.faults = {
+            fault: position
+            for fault, position in zip(record.test.faults, record.reached, strict=False)
+            if position is not None and fault.step <= step
+        }
+        """The faults that have happened, each with its position."""
+        self.errors = [error for error in record.errors if error.step <= step]
+        self.recorded = [write for write in record.writes if write.step <= step]
+        """All writes, each with its key, its replica, and the position that this had observed."""
+        self.views = Views(setup, self.recorded)
+        self.history = self.views.writes
+        """The same writes in the form that rules have."""
+        self.objects = self.views.get_present(len(self.recorded))
+        """The state at the end of the step."""
+        self.first_step = self._find_first_step(operator, wrong_steps)
+        """The step after the last check of a converged state at which the object was right."""
+        self.start = sum(write.step < self.first_step for write in self.recorded)
+        """The position at the start of that step."""
+
+    def get(self, key: Key) -> Object | None:
+        """Return an object as it is at the end of the step, or as it was when it was removed."""
+        for write in reversed(self.recorded):
+            if write.key == key:
+                return write.new or write.old
+        return self.objects.get(get_kind(key), key.name, key.namespace)
+
+    def iter_own_writes(self, key: Key) -> Iterator[tuple[int, RecordedWrite]]:
+        """Yield the component's writes of an object in this step, each after its position."""
+        for position, write in enumerate(self.recorded):
+            if write.replica and write.key == key and write.step == self.step:
+                yield position, write
+
+    def list_unobserved(self, position: int) -> Sequence[RecordedWrite]:
+        """Return the earlier writes that a replica may not have observed when it made the write at a position."""
+        return self.recorded[self.recorded[position].observed : position]
+
+    def _find_first_step(self, operator: Operator, wrong_steps: Collection[int | None]) -> int:
+        joined = {number for number, step in enumerate(operator.steps, 1) if not step.rests}
+        for fault in self.faults:
+            joined.update(range(fault.step, fault.step + fault.span - 1))
+        first = self.step
+        while first - 1 in joined or first - 1 in wrong_steps:
+            first -= 1
+        return first
+
+
+def excuse_findings(
+    findings: Sequence[Finding[Key, Any]],
+    excuses: Sequence[Excuse[Scene]],
+    operator: Operator,
+    setup: Mapping[Key, Object],
+    record: Record,
+) -> list[Finding[Key, Any]]:
+    """Return the findings of a test, each with the first excuse that fits it, if any."""
+    excused = []
+    for finding in findings:
+        step = record.ending.step if finding.step is None else finding.step
+        wrong_steps = {other.step for other in findings if _is_same(other, finding)}
+        scene = Scene(operator, setup, record, step, wrong_steps)
+        excused.append(apply_excuses(finding, excuses, identify_release(operator, record), scene))
+    return excused
+
+
+def _is_same(first: Finding[Key, Any], second: Finding[Key, Any]) -> bool:
+    return (first.property, first.code, first.objects[:1]) == (second.property, second.code, second.objects[:1])
+
+
+def identify_release(operator: Operator, record: Record) -> Version | None:
+    """Return the release whose flaws a component may have: the one that it reports, or else the one that the user names."""
+    if logged := parse_version(find_version(record)):
+        return logged
+    if operator.minor and not operator.older:
+        return 1, operator.minor
+    if operator.release is MIXED and operator.command[0] == REFERENCE:
+        return parse_version(Release.V1_36 if SCHEDULER in operator.replaces else Release.V1_34)
+    return parse_version(operator.release)
+
+
+def parse_version(text: str | None) -> Version | None:
+    """Return the minor release of a version of Kubernetes, such as 1.34 or v1.34.3, or None for any other text."""
+    found = re.match(r"v?1\.(\d+)", text or "")
+    return (1, int(found[1])) if found else None
