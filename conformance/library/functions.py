@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from inspect import getsourcefile
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Placed, Proved, Simulated, make_outcome
+from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Outcomes, Placed, Proved, Simulated, make_outcome
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.releases import GivenRelease, read_release
@@ -130,7 +130,7 @@ def manifests(
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
     **settings: Any,
-) -> list[Examined]:
+) -> Outcomes[Examined]:
     """Explore what events can do to the workloads in files and folders. There is a result for each event.
 
     `deployed` is the version from which they are rolled out. `invariants`, `accept` and `settings`, such as nodes=6, zones=3 or
@@ -153,7 +153,7 @@ def manifests(
     results = check_applications(
         wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions
     )
-    return [make_outcome(Examined, each, format_manifests_result) for each in results]
+    return Outcomes(make_outcome(Examined, each, format_manifests_result) for each in results)
 
 
 def prove(
@@ -161,7 +161,7 @@ def prove(
     only: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
-) -> list[Proved]:
+) -> Outcomes[Proved]:
     """Prove the properties of specifications, for any number of members.
 
     Each is the name of one that ships, or FILE.py[:NAME]. Without names all that ship are proven. `only` names one property.
@@ -176,7 +176,7 @@ def prove(
     names = tuple(os.fspath(each) for each in specs) or NAMES
     how = ProofOptions(make_local_executor(available_processors()), load_hints(set(names) & set(NAMES)))
     results = prove_all(names, only, how, Limits(time_limit_s, memory_limit_mb), find_ids(only or ""))
-    return [make_outcome(Proved, each) for each in results]
+    return Outcomes(make_outcome(Proved, each) for each in results)
 
 
 def simulate(

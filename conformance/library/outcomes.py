@@ -2,11 +2,12 @@
 
 An outcome is the public, frozen view of an engine's Result: the most useful fields of `--json`, with defaults for absent ones.
 That keeps the internal types in run/details/ free to change. It prints as on the command line, in colour in a notebook, and
-`require` turns it into a test's assertion.
+a test can assert it. `require` does the same, and fails with the whole text.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from html import escape
 from typing import Any, Self, TypeVar
 
@@ -16,7 +17,7 @@ import msgspec
 from kubeproof.conformance.report.results import ResultFormatter, format_result
 from kubeproof.conformance.run.properties import reject_vacuous_pass, require_properties
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
-from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}
 
@@ -30,7 +31,7 @@ class Evidence(msgspec.Struct, frozen=True):
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
-    """The verdict on one subject.
+    """The verdict on one subject. It is true only if it holds.
 
     `holds` is false also if a limit was reached. `property` is the id of the first violated property, `message` one sentence,
     `seconds` the wall time, and `text` the result as the command line prints it. `properties` has the verdict of each checked
@@ -57,6 +58,14 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         if required.verdict is not Verdict.HOLDS:
             raise AssertionError(_format_plain_text(required, format_result))
         return self
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    def __repr__(self) -> str:
+        # pytest prints this for a failed `assert`, and omits the middle of a long text.
+        parts = filter(None, [self.verdict.value, self.property, self.message])
+        return f"<{type(self).__name__} {': '.join(parts)} ({self.subject})>"
 
     def __str__(self) -> str:
         return self.text
@@ -200,6 +209,36 @@ class Examined(Outcome, frozen=True, kw_only=True):
 
 
 Kind = TypeVar("Kind", bound=Outcome)
+
+
+class Outcomes(list[Kind]):
+    """A list of outcomes. It is true only if it has some, and all of them hold."""
+
+    def __init__(self, outcomes: Iterable[Kind] = ()) -> None:
+        super().__init__(outcomes)
+
+    def require(self, *properties: str) -> Self:
+        """Return the list if all hold, and these properties were checked wherever they apply. Raises AssertionError otherwise."""
+        if not self:
+            raise AssertionError("\n".join(outcome.text for outcome in self if not outcome) or "nothing was checked")
+        for name in properties:
+            # A name that applies nowhere may be misspelt, so it must fail.
+            for outcome in [outcome for outcome in self if has_property(outcome, name)] or self:
+                outcome.require(name)
+        return self
+
+    def __bool__(self) -> bool:
+        return len(self) > 0 and all(self)
+
+    def __repr__(self) -> str:
+        if failed := [outcome for outcome in self if not outcome]:
+            return f"<{len(failed)} of {len(self)} do not hold: {failed!r}>"
+        return super().__repr__()
+
+
+def has_property(outcome: Outcome, name: str) -> bool:
+    """Return whether a property applies to an outcome's subject, under any of its ids. It need not have been checked."""
+    return any(name in find_ids(own) for own in (*outcome.properties, *outcome.not_judged))
 
 
 def make_outcome(kind: type[Kind], result: Result, lines: ResultFormatter = format_result) -> Kind:

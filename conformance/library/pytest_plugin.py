@@ -89,17 +89,20 @@ def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None 
     """Fail the test unless its trace holds, and has checked those of the project's required properties that apply to it."""
     _require_support()
     from kubeproof.conformance.library.functions import check
+    from kubeproof.conformance.library.outcomes import has_property
     from kubeproof.conformance.run.verdict import InvalidInput
     from kubeproof.conformance.scenarios.project import read_project
-    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 
     try:
         project = read_project(test.config.rootpath)
-        required = project.require if project else []
         outcome = check(*paths, format_=format_)
-        applicable = {id_ for name in (*outcome.properties, *outcome.not_judged) for id_ in find_ids(name)}
-        outcome.require(*(name for name in required if name in applicable))
-    except (AssertionError, InvalidInput) as error:
+    except InvalidInput as error:
+        raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
+    required = project.require if project else []
+    applicable = [name for name in required if has_property(outcome, name)]
+    try:
+        outcome.require(*applicable)
+    except AssertionError as error:
         raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
     if required:
         test.user_properties.append((ABSENT, [name for name in required if name not in applicable]))

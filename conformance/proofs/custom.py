@@ -342,7 +342,7 @@ class _Proof:
 
     def _describe_attempt(self, target: Property | Theorem) -> Result:
         """Return a copy of the prover's result, whose details the caller completes."""
-        attempt = self._attempts.get(target.name) or self._make_result(Verdict.UNKNOWN, self._stopped_by)
+        attempt = self._attempts.get(target.name, self._make_result(Verdict.UNKNOWN, self._stopped_by))
         details = copy(attempt.get_details(ProofDetails))
         details.sentence = target.sentence
         details.source = target.source
@@ -457,7 +457,7 @@ class _Proof:
     def _conclude_control(self, control: Control) -> Result:
         if control == Control(self._spec.name, EVERY_ACTION):
             return self._conclude_actions()
-        result = self._controls.get(control) or self._make_result(Verdict.UNKNOWN, self._stopped_by or "it was not checked")
+        result = self._controls.get(control, self._make_result(Verdict.UNKNOWN, self._stopped_by or "it was not checked"))
         if result.verdict is not Verdict.VIOLATED:
             return result
         if not control.is_witness:  # more elements may satisfy the assumptions

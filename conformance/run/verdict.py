@@ -82,7 +82,7 @@ class InputError(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The verdict on one input, with its explanation."""
+    """The verdict on one input, with its explanation. It is true only if it holds."""
 
     subject: str
     """The input, named as the user gave it."""
@@ -108,6 +108,9 @@ class Result:
             from kubeproof.conformance.run.details.kinds import read_details  # The kinds import this module.
 
             object.__setattr__(self, "details", read_details(self.kind, self.details))
+
+    def __bool__(self) -> bool:
+        return self.verdict is Verdict.HOLDS
 
     def get_details(self, type_: type[DetailsT]) -> DetailsT:
         """Return the details to a caller that knows their type, since it has called the engine. Raises TypeError otherwise."""

@@ -15,7 +15,7 @@ from kubeproof import testing
 from kubeproof.conformance.histories import judge
 from kubeproof.conformance.histories.model import KeyValue
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.requests import PutRequest
 
@@ -40,6 +40,41 @@ def test_check() -> None:
     assert kubeproof.check(ROOT / "traces/good-plain.ndjson").require().holds
 
 
+def test_only_what_holds_is_true() -> None:
+    good = ROOT / "traces/good-plain.ndjson"
+    assert kubeproof.check(good)
+    assert not kubeproof.check(good, time_limit_s=1e-9)
+    assert not kubeproof.check("absent")
+    with pytest.raises(AssertionError, match="<Checked violated: durable_state: event 76"):
+        assert kubeproof.check(BAD)
+    assert [verdict for verdict in kubeproof.Verdict if Result("input", "check", verdict)] == ["holds"]
+
+
+@pytest.mark.long
+def test_several_results_are_true_only_if_all_hold() -> None:
+    results = kubeproof.manifests(ROOT / "docs/tutorial/api.yaml", events=["install", "rollout"], nodes=3, suggestions=False)
+    assert isinstance(results, list)
+    assert [*map(bool, results)] == [True, False]
+    with pytest.raises(AssertionError, match=r"1 of 2 do not hold: .*rollout_ends"):
+        assert results
+    with pytest.raises(AssertionError, match="VIOLATED  rollout"):
+        results.require()
+
+
+@pytest.mark.long
+def test_a_property_is_required_of_the_results_that_have_it() -> None:
+    results = kubeproof.manifests(ROOT / "docs/tutorial/api.yaml", events=["install", "rollout"], nodes=4)
+    assert results.require("rollout_ends")
+    with pytest.raises(AssertionError, match="rollout_end is required"):
+        results.require("rollout_end")
+
+
+def test_no_results_are_no_pass() -> None:
+    assert not kubeproof.Outcomes()
+    with pytest.raises(AssertionError, match="nothing was checked"):
+        kubeproof.Outcomes().require()
+
+
 def test_explore() -> None:
     assert kubeproof.explore("two-phase-commit", managers=3).require().distinct == 288
     found = kubeproof.explore(model, clients=2)
@@ -51,7 +86,7 @@ def test_explore() -> None:
 
 
 def test_the_others() -> None:
-    assert all(each.holds and each.proved == each.obligations for each in kubeproof.prove("lease"))
+    assert all(each.holds and each.proved == each.obligations for each in kubeproof.prove("lease").require())
     violated = kubeproof.simulate(seed=1, events=50_000, faults=["crash"], bugs=["vote_not_stored"])
     assert kubeproof.check(violated.run or "").property == violated.property is not None
     placed = kubeproof.schedule(ROOT / "docs/tutorial/cluster.yaml", str(ROOT / "docs/tutorial/web.yaml"))
