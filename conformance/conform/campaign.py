@@ -18,7 +18,7 @@ from kubeproof.conformance.conform.configuration import adapt_configuration, fin
 from kubeproof.conformance.conform.explanations import EXPLAINED, is_cut_off
 from kubeproof.conformance.conform.scripts import SCRIPT_FLAGS
 from kubeproof.conformance.conform.survey import select_for_survey
-from kubeproof.conformance.conform.tester import ComponentTester, list_findings
+from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester, list_findings
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, identify
@@ -30,7 +30,10 @@ from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan, read_hazards
 from kubeproof.conformance.operators.tester import Comparison, Outcome
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.release import Older
 
 HAZARDS = Path(__file__).with_name("hazards.yaml")
@@ -76,6 +79,21 @@ class ComponentCampaign(Campaign):
         subject = self.subject._replace(forbidden=self.subject.forbidden.union(forbidden))
         plan = f"./{self.name}" if self.name.startswith("-") else self.name
         return build_replay_command(subject, self.options, [plan, "--replay", str(case)])
+
+    def make_account(self) -> Account:
+        """Return the checked properties. Tests run to their ends, so one violation leaves the others checked."""
+        names = [*PROPERTIES, *(invariant.name for invariant in self.plan.invariants), *sorted(self.checked_rules)]
+        account = Account(checked=names if self.samples else [], outside=dict(self.unchecked_rules))
+        for name, hazard in self.hazards.items():
+            if name in names or name in account.outside:
+                account.outside[name] = f"Kubernetes does not guarantee it: {hazard.effect}"
+        # A specification that does not describe a feature only does not apply.
+        for name, reason in self.unchecked_rules.items():
+            if name in load_all_rules() and name not in self.hazards:
+                account.gaps.append(Gap(GapKind.UNREAD, f"{name} was not checked: {reason}", (name,)))
+        if self.cut_off:
+            account.gaps.append(Gap(GapKind.LIMIT, f"{EXPLAINED} was not checked: {self.cut_off}", (EXPLAINED,)))
+        return account
 
     def _require_usable(self, outcome: Outcome) -> Outcome:
         record = outcome.record

@@ -8,7 +8,6 @@ with a known hazard is never reported as holding, since Kubernetes does not guar
 from __future__ import annotations
 
 import os
-import re
 import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -16,20 +15,16 @@ from dataclasses import replace
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, read_known_hazards
 from kubeproof.conformance.conform.components import Component, find_version
-from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.scripts import make_script_plan
-from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.conform.versions import Unsupported
 from kubeproof.conformance.operators.harness.faults import describe
-from kubeproof.conformance.operators.harness.webhooks import NOT_CALLED
 from kubeproof.conformance.operators.hazards import Hazard
-from kubeproof.conformance.operators.ledger import Entry, Status
+from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
-from kubeproof.conformance.operators.result import DECIDED, run_campaign
+from kubeproof.conformance.operators.result import run_campaign
 from kubeproof.conformance.run.details.campaign import (
-    CampaignDetails,
     ComponentDetails,
     FaultRow,
     KnownHazard,
@@ -37,13 +32,10 @@ from kubeproof.conformance.run.details.campaign import (
 )
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known, suggest_similar
-from kubeproof.conformance.run.properties import record_verdicts
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 KIND = "conform"
-SKIPPED_WEBHOOK = re.compile(NOT_CALLED.format("(.+)"))
 
 
 def check_component(name: str, subject: ComponentUnderTest, options: Options, limits: Limits) -> Result:
@@ -62,13 +54,9 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
         differences=_list_differences(campaign),
         table=_tabulate(campaign),
     )
-    details |= result.details | _decide_properties(campaign, result)
+    details |= result.details
     details.release = choose_release(campaign.operator.release, details.version or None).label
     message = result.message
-    if result.verdict is Verdict.HOLDS and (gaps := _list_gaps(campaign)):
-        result = replace(result, verdict=Verdict.UNKNOWN)
-        message = "; ".join(gaps)
-        details.gaps = gaps
     if result.verdict is Verdict.HOLDS and hazards:
         message = f"apart from {format_count(len(hazards), 'known hazard')}, {message}"
     return replace(result, subject=name, message=message, details=details)
@@ -99,18 +87,6 @@ def _read(name: str, component: Component) -> Plan:
         if not component.can_replace(replaced):
             raise InvalidInput(plan.file, None, f"replaces: {replaced} is no part of {component.executable}")
     return plan._replace(replaces=plan.replaces or (component.executable,))
-
-
-def _list_gaps(campaign: ComponentCampaign) -> list[str]:
-    """Return what the tests have left out. A specification that does not describe a feature only does not apply."""
-    required = load_all_rules().keys() - campaign.hazards.keys()
-    unchecked = {name: reason for name, reason in campaign.unchecked_rules.items() if name in required}
-    if campaign.cut_off:
-        unchecked[EXPLAINED] = campaign.cut_off
-    gaps = [f"{name} was not checked: {reason}" for name, reason in unchecked.items()]
-    warnings = {text for sample in campaign.samples for text in sample.warnings}
-    skipped = filter(None, map(SKIPPED_WEBHOOK.fullmatch, sorted(warnings)))
-    return [*gaps, *(f'the cluster has skipped the webhook "{found[1]}", which nothing serves' for found in skipped)]
 
 
 def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
@@ -169,20 +145,3 @@ def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:
             if comparison.agrees:
                 row.agree += 1
     return [*rows.values()]
-
-
-def _decide_properties(campaign: ComponentCampaign, result: Result) -> Details:
-    """Return the verdict on each property. Tests run to their ends, so one violation leaves the others checked."""
-    names = [*PROPERTIES, *(invariant.name for invariant in campaign.plan.invariants), *sorted(campaign.checked_rules)]
-    violated: list[str] = []
-    lacking = dict(campaign.unchecked_rules)
-    for members in campaign.ledger.group_failures().values():
-        found = [finding.property for member in members if member.failure for finding in member.failure.findings]
-        if any(member.status is Status.CONFIRMED for member in members):
-            violated += found
-    if result.get_details(CampaignDetails).gaps:
-        lacking |= dict.fromkeys(names, "the campaign is incomplete")
-    for name, hazard in campaign.hazards.items():
-        if name in names or name in lacking:
-            lacking[name] = f"Kubernetes does not guarantee it: {hazard.effect}"
-    return record_verdicts([name for name in names if name not in lacking], violated, lacking)

@@ -26,15 +26,17 @@ from zlib import crc32
 
 from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import DETOURS, LASTING_ERRORS, ORDERS, Fault, OperatorTest, Order
-from kubeproof.conformance.operators.harness.record import Record
+from kubeproof.conformance.operators.harness.record import Record, Webhook
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import format_denied_request, list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import find_acceptance
+from kubeproof.conformance.operators.properties import NEVER_CALLED, find_acceptance
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.unfinished import Unfinished, hash_input, hash_program
@@ -108,6 +110,8 @@ class Campaign(ABC):
         self.unchecked_rules: dict[str, str] = {}
         self.resumed = self.runs = 0
         self.processor_s = 0.0
+        self._served_webhooks: set[Webhook] = set()
+        self._unserved_webhooks: dict[Webhook, str] = {}
         self._limits = limits
         self._tester = tester
         self._seeds = count(1)
@@ -143,6 +147,20 @@ class Campaign(ABC):
     @abstractmethod
     def build_replay_command(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
+
+    @abstractmethod
+    def make_account(self) -> Account:
+        """Return the checked properties, the excused findings and the gaps of this kind of campaign. result.py adds the rest."""
+
+    def list_unserved_webhooks(self) -> list[Effect]:
+        """Return a doubt for each webhook that nothing serves. One that fails only while the operator is down is served."""
+        unserved = {webhook: why for webhook, why in self._unserved_webhooks.items() if webhook not in self._served_webhooks}
+        for sample in self.samples:
+            unserved |= sample.unserved_webhooks
+        return [
+            Finding(NEVER_CALLED, f'nothing serves the webhook "{webhook.name}": {why}', code=webhook.name)
+            for webhook, why in sorted(unserved.items())
+        ]
 
     def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
@@ -414,6 +432,8 @@ class Campaign(ABC):
             self.runs += 1
             self.checked_rules |= outcome.record.checked_rules
             self.unchecked_rules |= outcome.record.unchecked_rules
+            self._served_webhooks |= outcome.record.served_webhooks
+            self._unserved_webhooks |= outcome.record.unserved_webhooks
             self.processor_s += outcome.record.processor_s
             yield outcome
 

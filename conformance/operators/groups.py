@@ -21,8 +21,10 @@ from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import format_denied_request, format_difference_value
 from kubeproof.conformance.operators.states import format_field_path
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
-from kubeproof.conformance.run.verdict import Verdict, shortened
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change, join_with_and
 
@@ -86,7 +88,7 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
         log = [event.text for event in events if event.kind == "log"]
     return FailureGroup(
         id=identify(finding),
-        verdict=Verdict.VIOLATED if first.status is Status.CONFIRMED else Verdict.UNKNOWN,
+        verdict=decide(account_for_group(members)).verdict,
         property=finding.property,
         effect=finding.message,
         step=finding.step,
@@ -104,6 +106,14 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
         timeline=[*_trim_around_fault(events)],
         replay=replay,
     )
+
+
+def account_for_group(members: Sequence[Entry]) -> Account:
+    """Return the findings of a group's tests. They are unsettled until the failure of one has recurred."""
+    first = find_simplest(members)
+    if first.status is not Status.CONFIRMED:
+        return Account(gaps=[Gap(GapKind.UNSETTLED, f"the failure of `{first.case}` has not recurred")])
+    return Account(findings=[finding for member in members if member.failure for finding in member.failure.findings])
 
 
 def find_simplest(members: Sequence[Entry]) -> Entry:

@@ -23,9 +23,11 @@ from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NEVER_ACTS, NO_DENIED_REQUEST
+from kubeproof.conformance.operators.properties import NEVER_ACTS, NO_DENIED_REQUEST, PROPERTIES
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import MIXED
@@ -58,6 +60,21 @@ class OperatorCampaign(Campaign):
         if self.options.upgrade_from:
             words += ["--upgrade-from", shlex.join(self.options.upgrade_from)]
         return [*words, *options.surroundings.as_arguments(), "--", *self.operator.command]
+
+    def make_account(self) -> Account:
+        """Return the properties that the tests have checked."""
+        account = Account(outside=dict(self.unchecked_rules))
+        if not self.operator.service_account:
+            account.outside[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"
+        names = [*PROPERTIES, *(invariant.name for invariant in self.plan.invariants), *sorted(self.checked_rules)]
+        claimed = tuple(name for name in names if name not in account.outside)
+        if self.ledger.list_with_status(Status.CONFIRMED):
+            account.gaps.append(Gap(GapKind.STOPPED, "the search is incomplete: a test stops at its first violation", claimed))
+        elif self.ledger.list_with_status(Status.PASSED):
+            account.checked += claimed
+        else:
+            account.gaps.append(Gap(GapKind.STOPPED, "no test has passed", claimed))
+        return account
 
     def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""

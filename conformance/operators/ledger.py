@@ -76,6 +76,9 @@ class Status(Enum):
     NOT_REACHED = auto()
 
 
+DECIDED = Status.PASSED, Status.FAILED, Status.CONFIRMED
+
+
 @dataclass(slots=True)
 class Entry:
     """A test. A lower `rank` means a simpler fault."""

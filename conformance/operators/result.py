@@ -1,8 +1,7 @@
 """The entry point of `kubeproof operator`: runs the campaign of a plan and summarizes it in one `Result`.
 
-The verdict is `violated` if a failure has recurred in a replay. Otherwise it is `unknown` if the campaign has a *gap*, such as
-an interruption, a fault that never triggered, or an operator that never became ready. Only then is it `holds`. Testing is not a
-proof, so the result also states exactly what was covered, masked and accepted.
+The findings are the failures that have recurred in a replay, and gaps.py lists what is left open. Testing is not a proof, so the
+result also states exactly what was covered, masked and accepted.
 
 `kubeproof conform` shares `run_campaign`.
 """
@@ -13,7 +12,6 @@ import shlex
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from importlib.util import find_spec
 from ipaddress import ip_address
 from pathlib import Path
@@ -21,15 +19,23 @@ from pathlib import Path
 from kubeproof.conformance.operators.campaign import RETRY_S, Campaign
 from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.evidence import list_active_steps
-from kubeproof.conformance.operators.groups import cluster_by_cause, explain_group, find_simplest, merge_timeline
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, ORDERS, Point
+from kubeproof.conformance.operators.gaps import is_repetition, list_gaps
+from kubeproof.conformance.operators.groups import (
+    account_for_group,
+    cluster_by_cause,
+    explain_group,
+    find_simplest,
+    merge_timeline,
+)
+from kubeproof.conformance.operators.harness.inputs import AT_REQUESTS, ORDERS
 from kubeproof.conformance.operators.harness.record import USER
 from kubeproof.conformance.operators.learning import OperatorCampaign
-from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
+from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import format_denied_request
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, PROPERTIES, narrow_id
+from kubeproof.conformance.operators.properties import narrow_id
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import (
     AcceptedEffect,
     CampaignDetails,
@@ -40,16 +46,15 @@ from kubeproof.conformance.run.details.campaign import (
 )
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import ENDED_EARLY, record_verdicts
 from kubeproof.conformance.run.terminal import escape
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.executor import WorkerLost
 
 KIND = "operator"
 DIFF_LINES = 20
-DECIDED = Status.PASSED, Status.FAILED, Status.CONFIRMED
 
 
 def check_operator(file: str, command: Sequence[str], options: Options, limits: Limits) -> Result:
@@ -60,9 +65,7 @@ def check_operator(file: str, command: Sequence[str], options: Options, limits: 
         raise InvalidInput(file, None, "expected the command that starts the operator")
     if plan.hazards:
         raise InvalidInput(file, None, "hazards: only `kubeproof conform` reads them; for an operator, use `accept`")
-    campaign = OperatorCampaign(plan, command, options, limits)
-    result = run_campaign(campaign, KIND)
-    return replace(result, details=result.details | _decide_properties(campaign, result.verdict, result.message))
+    return run_campaign(OperatorCampaign(plan, command, options, limits), KIND)
 
 
 def prepare_campaign(options: Options, kind: str, *modules: str) -> None:
@@ -77,35 +80,33 @@ def prepare_campaign(options: Options, kind: str, *modules: str) -> None:
 
 
 def run_campaign(campaign: Campaign, kind: str) -> Result:
-    """Run a campaign, and return its result without the verdicts of the single properties. Raises InvalidInput."""
+    """Run a campaign, and return its result. Raises InvalidInput."""
     started = time.perf_counter()
     prepare_campaign(campaign.options, kind)
     interruption = None
     try:
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
-        interruption = str(reason)
+        interruption = reason
     groups = []
-    for members, *others in cluster_by_cause(campaign.ledger.group_failures().values()):
-        group = _report_group(campaign, members)
-        group.related = [_report_group(campaign, other) for other in others]
+    account = Account()
+    for cluster in cluster_by_cause(campaign.ledger.group_failures().values()):
+        group, *related = (_report_group(campaign, members) for members in cluster)
+        group.related = related
         groups.append(group)
+        account.findings += [finding for members in cluster for finding in account_for_group(members).findings]
     groups.sort(key=lambda group: group.verdict is not Verdict.VIOLATED)
     violated = [group for group in groups if group.verdict is Verdict.VIOLATED]
-    gaps = [*_list_gaps(campaign, interruption, len(groups) - len(violated))]
-    if violated:
-        verdict = Verdict.VIOLATED
-    elif gaps:
-        verdict = Verdict.UNKNOWN
-    else:
-        verdict = Verdict.HOLDS
+    account.extend(campaign.make_account())
+    account.gaps += list_gaps(campaign, interruption, len(groups) - len(violated))
+    decision = decide(account)
     covered = _describe_coverage(campaign)
     if violated:
         message = describe_failure(violated[0]) + (
             f" (and {format_count(len(violated) - 1, 'more group')})" if violated[1:] else ""
         )
     else:
-        message = "; ".join(gaps) or f"{campaign.operator.title} withstands {covered}"
+        message = decision.explain() or f"{campaign.operator.title} withstands {covered}"
     entries = campaign.ledger.list_with_status(*DECIDED)
     details = CampaignDetails(
         release=campaign.operator.release.label,
@@ -113,19 +114,18 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         failed=len(campaign.ledger.list_with_status(Status.FAILED, Status.CONFIRMED)),
         groups=groups,
         covered=covered,
-        gaps=gaps,
+        gaps=[*dict.fromkeys(gap.reason for gap in decision.gaps if gap.kind is not GapKind.STOPPED)],
         coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
         not_reached=[str(entry.case) for entry in campaign.ledger.list_with_status(Status.NOT_REACHED)],
         accepted=_list_accepted(entries),
         denied=_list_denied(campaign),
         masks=campaign.reference.describe_masks(),
-        notes=[*_list_notes(campaign, is_complete=not gaps and not violated)],
+        notes=[*_list_notes(campaign, is_complete=decision.verdict is Verdict.HOLDS)],
         runs=campaign.runs,
         processor_seconds=round(campaign.processor_s, 2),
         violations=[_locate_violation(campaign, group) for group in violated],
     )
-    first = violated[0].property if violated else None
-    return Result(campaign.plan.file, kind, verdict, first, message, time.perf_counter() - started, details)
+    return decision.make_result(campaign.plan.file, kind, details, message=message, seconds=time.perf_counter() - started)
 
 
 def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
@@ -159,60 +159,6 @@ def _locate_violation(campaign: Campaign, group: FailureGroup) -> PlanViolation:
         line=lines[0] if lines else plan.lines[max(1, group.step or 0) - 1],
         evidence=[ExplanationLine(None, text) for text in explanation],
     )
-
-
-def _list_gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Iterator[str]:
-    """Yield the reasons for which the result cannot be `holds`."""
-    ledger = campaign.ledger
-    if interruption:
-        done = (
-            f"after {len(ledger.list_with_status(*DECIDED)):,} of {format_count(len(ledger.entries), 'test')}; --resume continues"
-        )
-        yield f"{interruption} {done if ledger.entries else 'before the fault-free runs had finished'}"
-    if campaign.stopped_by:
-        yield f"no fault was tried, since {campaign.stopped_by}"
-    for doubt in campaign.list_doubts():
-        if identify(doubt) not in campaign.plan.accepted:
-            yield f"without any fault, {doubt.message} (if that is intended: --accept {identify(doubt)})"
-    if delays := {entry.passed.retry_s: entry.case for entry in ledger.entries.values() if entry.passed and entry.passed.retry_s}:
-        slowest_s = max(delays)
-        advice = f"use --patience {1.5 * slowest_s:.0f}"
-        yield f"after `{delays[slowest_s]}` a retry takes {slowest_s:.0f} s, so other tests may have ended too early: {advice}"
-    if unconfirmed:
-        reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
-        yield f"{format_count(unconfirmed, 'group')} of tests failed {reason}"
-    if missed := [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not _is_repetition(entry.case, campaign)]:
-        yield f"the faults of {format_count(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
-    if not campaign.applicable:
-        return
-    tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point and fault.kind in AT_WRITES}
-    for record in campaign.samples:
-        points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
-        if untested := [point for point in points if not any(_is_alike(point, other) for other in tested)]:
-            is_late = record.longest_silence_s > campaign.patience_s
-            advice = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
-            yield f"no fault was tried at `{untested[0]}`, which {advice if is_late else 'occurs only in some runs'}"
-            break
-
-
-def _is_repetition(case: Case, campaign: Campaign) -> bool:
-    """Whether a test is about a request that has had the same fault earlier in its step.
-
-    Events that arrive together start one reconcile or two, so the last of these requests need not occur in a test.
-    """
-    fault = case.faults[0] if len(case.faults) == 1 else None
-    if not (fault and fault.point and fault.kind in AT_REQUESTS):
-        return False
-    tested = (
-        other for entry in campaign.ledger.list_with_status(*DECIDED) for other in entry.case.faults if other.kind == fault.kind
-    )
-    return any(other.point and other.point[:3] == fault.point[:3] for other in tested)
-
-
-def _is_alike(point: Point, tested: Point) -> bool:
-    """Whether a write is of a sort that has got faults. How often an object is updated may depend on a race."""
-    is_named_alike = tested.name in (point.name, ANY_NAME) or point.verb in ("update", "patch")
-    return (point.verb, point.resource) == (tested.verb, tested.resource) and is_named_alike
 
 
 def _describe_coverage(campaign: Campaign) -> str:
@@ -290,7 +236,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         unsampled = format_count(campaign.unsampled, "test")
         yield f"races, batches and events are sampled, repetitions last: `--only .` runs {unsampled} more"
     if missed := [
-        entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if _is_repetition(entry.case, campaign)
+        entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if is_repetition(entry.case, campaign)
     ]:
         yield f"repeated requests did not occur again in {format_count(len(missed), 'test')}, such as `{missed[0]}`"
     samples = campaign.samples
@@ -329,7 +275,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield f"{campaign.operator.title} listens on {listeners}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
-        unused -= {identify(doubt) for doubt in campaign.list_doubts()}
+        unused -= {identify(doubt) for doubt in (*campaign.list_doubts(), *campaign.list_unserved_webhooks())}
         yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
     if campaign.resumed:
         yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"
@@ -349,15 +295,3 @@ def _list_untested(campaign: Campaign) -> Iterator[str]:
     records = [entry.failure.record for entry in campaign.ledger.list_with_status(Status.CONFIRMED) if entry.failure]
     if any(record.test.retry_s and record.failed_requests and record.ending.reason == "unexpected-state" for record in records):
         yield f"a failed request has not succeeded within {RETRY_S:g} s; if its retry comes later, raise --patience"
-
-
-def _decide_properties(campaign: Campaign, verdict: Verdict, message: str) -> Details:
-    names = [*PROPERTIES, *(invariant.name for invariant in campaign.plan.invariants), *sorted(campaign.checked_rules)]
-    failures = [entry.failure for entry in campaign.ledger.list_with_status(Status.CONFIRMED) if entry.failure]
-    violated = [finding.property for failure in failures for finding in failure.findings]
-    reason = f"{ENDED_EARLY}: a test stops at its first violation" if violated else message
-    lacking = {} if verdict is Verdict.HOLDS else dict.fromkeys(names, reason)
-    lacking |= campaign.unchecked_rules
-    if not campaign.operator.service_account:
-        lacking[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"
-    return record_verdicts([name for name in names if name not in lacking], violated, lacking)

@@ -194,6 +194,8 @@ class Execution:
             errors=tuple(self._log.errors),
             watched_since=self._service.watched_since,
             restarted=self._restarted,
+            served_webhooks=frozenset(self._deployment.webhooks.served),
+            unserved_webhooks=self._deployment.webhooks.list_unserved(),
         )
 
     # ---- steps

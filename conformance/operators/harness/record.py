@@ -127,6 +127,13 @@ class Denied(NamedTuple):
     namespace: str
 
 
+class Webhook(NamedTuple):
+    """An admission webhook, or the conversion webhook of the resource with this name. Configurations may share a name."""
+
+    name: str
+    url: str
+
+
 Reason = Literal["completed", "no-start", "exit", "no-convergence", "step-rejected", "invariant", "unexpected-state"]
 
 
@@ -209,6 +216,9 @@ class Record(NamedTuple):
     """The resources that the operator has watched, each with the first such step."""
     restarted: State | None = None
     """If the last state is unexpected after an event that needs a repair, the state after a restart of the operator."""
+    served_webhooks: frozenset[Webhook] = frozenset()
+    unserved_webhooks: Mapping[Webhook, str] = {}
+    """The webhooks of which no call has succeeded, or that a step has passed without a call, each with the reason."""
 
 
 class OnlineChecker(Protocol):

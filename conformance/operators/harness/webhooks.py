@@ -15,17 +15,17 @@ from typing import Any
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.environment import LOOPBACK
 from kubeproof.conformance.operators.harness.pod import connect
-from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.harness.record import Key, Webhook
 from kubeproof.conformance.operators.harness.replica import SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.webhook_client import Streams, WebhookClient
 from kubeproof.impl.apiserver.strategy import Object
-from kubeproof.impl.apiserver.webhook_calls import Call, Result
+from kubeproof.impl.apiserver.webhook_calls import SUCCESS, Call, Result
 
 DEFAULT_PORT = 9443
 """The default port for webhooks in controller-runtime."""
 CONFIGURATIONS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
-NOT_CALLED = 'the webhook "{}" was not called: the operator listens neither on {{webhook_port}} nor on 9443'
+NO_LISTENER = "the command listens neither on {webhook_port} nor on 9443"
 
 
 class OperatorWebhooks(WebhookClient):
@@ -45,6 +45,9 @@ class OperatorWebhooks(WebhookClient):
         self._warn = warn
         self._port: int | None = None
         """The last one on which a replica has served webhooks."""
+        self._failed: dict[Webhook, str] = {}
+        self._skipped_in_steps: set[Webhook] = set()
+        self.served: set[Webhook] = set()
         self.calls = 0
         self.refused_since = inf
         """The time of the built-in components since which the calls have failed."""
@@ -72,13 +75,32 @@ class OperatorWebhooks(WebhookClient):
         self.detect_port()
         for call in calls:
             if call.service and self._port is None:
-                self._warn(NOT_CALLED.format(call.webhook))
+                self._warn(f'the webhook "{call.webhook}" was not called: {NO_LISTENER}')
             elif call.service:
                 self._urls[call.service] = f"https://{LOOPBACK}:{self._port}"
         # The operator's own Service is usually deployed with it, and no part of the setup.
         results = await super().call_all([call._replace(is_service_missing=False) for call in calls], end)
         self.calls += sum(result.outcome == "responded" for result in results)
+        for call, result in zip(calls, results, strict=True):
+            self._note_result(Webhook(call.webhook, call.url), result)
         return results
+
+    def list_unserved(self) -> dict[Webhook, str]:
+        """Return the webhooks that were needed in vain, each with the reason."""
+        failed = {webhook: why for webhook, why in self._failed.items() if webhook not in self.served}
+        return failed | dict.fromkeys(self._skipped_in_steps, NO_LISTENER)
+
+    def _note_result(self, webhook: Webhook, result: Result) -> None:
+        if result.outcome == "skipped":
+            self._failed[webhook] = NO_LISTENER
+            if self._cluster.step:  # While it starts, an operator may write before it listens.
+                self._skipped_in_steps.add(webhook)
+        elif result.outcome != "responded":
+            self._failed[webhook] = result.text
+        elif result.code not in SUCCESS:
+            self._failed[webhook] = f"{webhook.url} responds with {result.code}"
+        else:
+            self.served.add(webhook)
 
     def _list_service_ports(self, key: Key) -> list[Object]:
         ports: list[Object] = self._cluster.objects.get(key, {}).get("spec", {}).get("ports") or []

@@ -205,7 +205,8 @@ def test_the_replay_command_runs_that_test(scripted: Any) -> None:
 def test_a_failure_that_does_not_recur_is_unknown(scripted: Any) -> None:
     runs = scripted(lambda name, count, _: None if count else loses_b(name))
     found = result()
-    assert (found.verdict, [each.verdict for each in found.groups], found.properties) == ("unknown", ["unknown"], {})
+    assert (found.verdict, [each.verdict for each in found.groups]) == ("unknown", ["unknown"])
+    assert {*found.properties.values()} == {"unknown"}
     assert {runs[name] for name in found.groups[0].faults} == {3}
 
 

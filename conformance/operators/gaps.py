@@ -1,0 +1,96 @@
+"""Lists what a campaign has left open, and what therefore rules out `holds`, for `kubeproof operator` and `conform`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.operators.campaign import Campaign
+from kubeproof.conformance.operators.effects import identify
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Point
+from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, Case, Status
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.workers.executor import WorkerLost
+
+
+def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None, unconfirmed: int) -> Iterator[Gap]:
+    """Yield the gaps of a campaign. `unconfirmed` is the number of groups whose failures have not recurred."""
+    if interruption:
+        yield _explain_interruption(campaign, interruption)
+    if campaign.stopped_by:
+        yield Gap(GapKind.FAILED_WORK, f"no fault was tried, since {campaign.stopped_by}")
+    yield from _list_unaccepted_doubts(campaign)
+    yield from _find_slow_retry(campaign)
+    if unconfirmed:
+        reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
+        yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'group')} of tests failed {reason}")
+    yield from _find_missed_faults(campaign)
+    yield from _find_untested_write(campaign)
+
+
+def _explain_interruption(campaign: Campaign, interruption: LimitReached | WorkerLost) -> Gap:
+    ledger = campaign.ledger
+    kind = GapKind.LIMIT if isinstance(interruption, LimitReached) else GapKind.FAILED_WORK
+    if not ledger.entries:
+        return Gap(kind, f"{interruption} before the fault-free runs had finished")
+    done = len(ledger.list_with_status(*DECIDED))
+    return Gap(kind, f"{interruption} after {done:,} of {format_count(len(ledger.entries), 'test')}; --resume continues")
+
+
+def _list_unaccepted_doubts(campaign: Campaign) -> Iterator[Gap]:
+    for doubt in campaign.list_doubts():
+        if (id_ := identify(doubt)) not in campaign.plan.accepted:
+            yield Gap(GapKind.UNSETTLED, f"without any fault, {doubt.message} (if that is intended: --accept {id_})")
+    for doubt in campaign.list_unserved_webhooks():
+        if (id_ := identify(doubt)) not in campaign.plan.accepted:
+            yield Gap(GapKind.FAILED_WORK, f"{doubt.message} (if that is intended, add {id_} to the plan's `accept`)")
+
+
+def _find_slow_retry(campaign: Campaign) -> Iterator[Gap]:
+    entries = campaign.ledger.entries.values()
+    if delays := {entry.passed.retry_s: entry.case for entry in entries if entry.passed and entry.passed.retry_s}:
+        slowest_s = max(delays)
+        problem = f"after `{delays[slowest_s]}` a retry takes {slowest_s:.0f} s, so other tests may have ended too early"
+        yield Gap(GapKind.LIMIT, f"{problem}: use --patience {1.5 * slowest_s:.0f}")
+
+
+def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:
+    ledger = campaign.ledger
+    if missed := [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not is_repetition(entry.case, campaign)]:
+        tests = format_count(len(missed), "test")
+        yield Gap(GapKind.FAILED_WORK, f"the faults of {tests} never reached their points, such as `{missed[0].case}`")
+
+
+def _find_untested_write(campaign: Campaign) -> Iterator[Gap]:
+    if not campaign.applicable:
+        return
+    tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point and fault.kind in AT_WRITES}
+    for record in campaign.samples:
+        points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
+        if untested := [point for point in points if not any(_is_alike(point, other) for other in tested)]:
+            reason = "occurs only in some runs"
+            if record.longest_silence_s > campaign.patience_s:
+                reason = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
+            yield Gap(GapKind.FAILED_WORK, f"no fault was tried at `{untested[0]}`, which {reason}")
+            return
+
+
+def is_repetition(case: Case, campaign: Campaign) -> bool:
+    """Whether a test is about a request that has had the same fault earlier in its step.
+
+    Events that arrive together start one reconcile or two, so the last of these requests need not occur in a test.
+    """
+    fault = case.faults[0] if len(case.faults) == 1 else None
+    if not (fault and fault.point and fault.kind in AT_REQUESTS):
+        return False
+    tested = (
+        other for entry in campaign.ledger.list_with_status(*DECIDED) for other in entry.case.faults if other.kind == fault.kind
+    )
+    return any(other.point and other.point[:3] == fault.point[:3] for other in tested)
+
+
+def _is_alike(point: Point, tested: Point) -> bool:
+    """Whether a write is of a sort that has got faults. How often an object is updated may depend on a race."""
+    is_named_alike = tested.name in (point.name, ANY_NAME) or point.verb in ("update", "patch")
+    return (point.verb, point.resource) == (tested.verb, tested.resource) and is_named_alike
