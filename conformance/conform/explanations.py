@@ -14,7 +14,8 @@ import re
 from collections.abc import Collection, Sequence
 
 from kubeproof.conformance.conform.components import VERSION
-from kubeproof.conformance.operators.harness.record import Record, RuleViolation
+from kubeproof.conformance.operators.harness.record import Key, Record, RuleFinding, Witness
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
@@ -51,17 +52,35 @@ def explain_record(record: Record, release: Release, custom: Collection[str], *,
         findings = [*map(_allow_for_features, findings)]
     sentences = [_mask_names(describe_finding(finding), calls) for finding in findings]
     proven = [finding for finding in findings if not finding.doubt]
-    if proven:
-        served = record.journal[proven[0].place]
-        assert isinstance(served, Served)
-        violation = RuleViolation(served.step, describe_finding(proven[0]))
-        record = record._replace(violated_rules={**record.violated_rules, EXPLAINED: violation})
-    elif findings:
+    by_place = {call.place: call for call in own}
+    wrong = [_locate(finding, by_place[finding.place], record) for finding in proven]
+    gaps = [
+        Gap(GapKind.LIMIT, f"{sentence} ({finding.doubt})", (EXPLAINED,))
+        for sentence, finding in zip(sentences, findings, strict=True)
+        if finding.doubt == CUT_OFF
+    ]
+    record = record._replace(rule_findings=(*record.rule_findings, *wrong), gaps=(*record.gaps, *gaps[:1]))
+    if findings and not proven:
         reasons = [f"{sentence} ({finding.doubt})" for sentence, finding in zip(sentences, findings, strict=True)]
         record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: max(reasons, key=is_cut_off)})
     if any(status is not Status.EXEMPT for _, status in account.counts):
         record = record._replace(checked_rules=record.checked_rules | {EXPLAINED})
     return record, [*dict.fromkeys(sentences)]
+
+
+def _locate(finding: Finding, call: Call, record: Record) -> RuleFinding:
+    """Return the finding of a wrong request, with the write that it has caused to its object, if any."""
+    served = record.journal[call.place]
+    assert isinstance(served, Served)
+    group = call.resource.group_version.removeprefix("/api/").removeprefix("/apis/").rpartition("/")[0]
+    key = Key(f"{call.resource.plural}.{group}".removesuffix("."), *call.key)
+    witness = Witness(served.position)
+    for position in range(max(0, served.position - served.changes), served.position):
+        write = record.writes[position]
+        if write.key == key and (value := write.new or write.old):
+            witness = Witness(position, write, (value,))
+            break
+    return RuleFinding(EXPLAINED, describe_finding(finding), call.method, (key,), served.step, (witness,))
 
 
 def is_cut_off(reason: str) -> bool:

@@ -122,7 +122,7 @@ def add_refinement(record: Record, setup: Mapping[Key, Object], replaces: Sequen
     return record._replace(
         checked_rules=record.checked_rules | refinement.checked,
         unchecked_rules={**record.unchecked_rules, **refinement.unchecked},
-        violated_rules={**record.violated_rules, **refinement.violated},
+        rule_findings=(*record.rule_findings, *refinement.findings),
     )
 
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.harness.record import Key, Witness
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.properties import DOUBTS, PROPERTIES, make_group_id
 from kubeproof.conformance.operators.states import OF_SETUP
 from kubeproof.conformance.run.findings import Finding
 
-Effect = Finding[Key, Difference]
+Effect = Finding[Key, Difference | Witness]
 
 
 def make_effect(
@@ -24,6 +24,11 @@ def make_effect(
     """Return a finding about the objects with these normalised names."""
     objects = tuple(dict.fromkeys(map(_make_key, names)))
     return Finding(property_, message, _encode(signature), objects, step)
+
+
+def list_differences(finding: Effect) -> list[Difference]:
+    """Return how the state differs from the expected one. The finding of a rule has a witness instead."""
+    return [evidence for evidence in finding.evidence if isinstance(evidence, Difference)]
 
 
 def identify(finding: Finding[Key, object]) -> str:

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import groupby
 
-from kubeproof.conformance.operators.effects import identify, read_signature
+from kubeproof.conformance.operators.effects import identify, list_differences, read_signature
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import NEEDING_REPAIR, Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, USER, Record, RecordedWrite
@@ -78,9 +78,9 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
     first = find_simplest(members)
     assert first.failure
     record, _, (finding, *others) = first.failure
-    differences = next((candidate.evidence for candidate in (finding, *others) if candidate.evidence), ())
+    differences = next(filter(None, map(list_differences, (finding, *others))), [])
     events = [*merge_timeline(record)]
-    if finding.step is not None and finding.evidence:  # What follows a wrong state does not explain it.
+    if finding.step is not None and list_differences(finding):  # What follows a wrong state does not explain it.
         events = [event for event in events if event.step <= finding.step]
     start = next((number for number, event in enumerate(events) if event.kind == "fault"), 0)
     log = [event.text for event in events[start:] if event.kind == "log"]

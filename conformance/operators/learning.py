@@ -15,7 +15,7 @@ import shlex
 from collections.abc import Container, Mapping, Sequence
 
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
-from kubeproof.conformance.operators.effects import Effect
+from kubeproof.conformance.operators.effects import Effect, list_differences
 from kubeproof.conformance.operators.harness.inputs import Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.health import list_doubts
@@ -138,7 +138,7 @@ class OperatorCampaign(Campaign):
     def _handle_fault_free_run(self, outcome: Outcome) -> None:
         """Use a fault-free run. If it differs only in texts with digits, which may be random, it becomes another sample."""
         findings, _ = self._check_outcome(outcome)
-        differences = [difference for finding in findings for difference in finding.evidence]
+        differences = [difference for finding in findings for difference in list_differences(finding)]
         texts = [value for difference in differences for value in (difference.expected, difference.got)]
         has_digits = texts and all(isinstance(text, str) and re.search(r"\d", text) for text in texts)
         if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
@@ -163,7 +163,7 @@ class OperatorCampaign(Campaign):
         firsts = [
             (first.failure.findings[0], first.case.order) for first, *_ in self.ledger.group_failures().values() if first.failure
         ]
-        return [(finding, order) for finding, order in firsts if finding.evidence]
+        return [(finding, order) for finding, order in firsts if list_differences(finding)]
 
     def _handle_control_run(self, outcome: Outcome) -> None:
         record = outcome.record
@@ -182,7 +182,7 @@ class OperatorCampaign(Campaign):
         differences = (
             (finding.step or 0, difference)
             for finding in findings
-            for difference in finding.evidence
+            for difference in list_differences(finding)
             if difference.object not in explained
         )
         return any(self.reference.is_outdated(step, difference) for step, difference in differences)

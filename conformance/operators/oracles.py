@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.churn import find_churn
-from kubeproof.conformance.operators.effects import Effect, make_effect, read_signature
+from kubeproof.conformance.operators.effects import Effect, list_differences, make_effect, read_signature
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record
@@ -83,7 +83,7 @@ class Oracles(NamedTuple):
         if detour:  # It rightly makes the operator create, delete and generate more.
             wrong, harmless = self._check_detour(detour, record, run) if record.ending.reason == "completed" else (None, [])
             return [*findings, *filter(None, [wrong])], sorted({*notes, *harmless})
-        explained = {difference.object for finding in findings for difference in finding.evidence if not difference.path}
+        explained = {difference.object for finding in findings for difference in list_differences(finding) if not difference.path}
         if any(fault.kind == "touch" for fault in faults):
             # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
             explained |= {name for _, name in run.count_comparably(reference.authored) if name not in run.authored}
@@ -153,10 +153,12 @@ class Oracles(NamedTuple):
         if not found or run.restarted is None:
             return None, []
         lasting = {difference[:2] for difference in self.reference.expected[fault.step].find_differences(run.restarted)}
-        wrong = [difference for difference in found.evidence if difference[:2] not in lasting]
+        wrong = [difference for difference in list_differences(found) if difference[:2] not in lasting]
         remedy = "a restart of the operator repairs that" if wrong else "not even a restart repairs that"
         if not wrong and fault.kind != "reuse-name":  # An operator may react only to changes, and not to creations.
-            wrong = [difference for difference in found.evidence if difference.original or self._is_maintained(difference)]
+            wrong = [
+                difference for difference in list_differences(found) if difference.original or self._is_maintained(difference)
+            ]
         if not wrong:
             return None, [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found.message}"]
         if fault.resource and not _watches_children(record):
@@ -190,10 +192,10 @@ class Oracles(NamedTuple):
         """Return a finding for a wrong status that was listed only as a consequence. Accepting the cause does not accept it."""
         own = [
             difference
-            for difference in finding.evidence
+            for difference in list_differences(finding)
             if difference.path[:1] == ("status",) and difference.object in self.reference.authored
         ]
-        is_consequence = own and finding.evidence[0].path[:1] != ("status",)
+        is_consequence = own and list_differences(finding)[0].path[:1] != ("status",)
         return [_make_state_finding(own, own, finding.step or 0)] if is_consequence else []
 
     def _find_not_renewed(self, step: int, state: State, previous: State) -> Iterator[Difference]:
@@ -321,9 +323,9 @@ def make_invariant_finding(name: str, step: int) -> Effect:
 
 
 def list_rule_findings(record: Record) -> Iterator[Effect]:
-    """Yield a finding for each rule of Kubernetes that a test has violated."""
-    for rule, (step, sentence, _) in record.violated_rules.items():
-        yield make_effect(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
+    """Yield the findings of the rules of Kubernetes, each with its rule and step in its message."""
+    for finding in record.rule_findings:
+        yield finding._replace(message=f"{finding.property} is violated in step {finding.step}: {finding.message}")
 
 
 def check_ending(record: Record) -> Iterator[Effect]:

@@ -84,7 +84,7 @@ class MoveChooser:
 
     def choose_step(self, cluster: Cluster) -> Step | None:
         """Return the next step, or None at the end. After a violation, further steps would only wait for its repair."""
-        if len(self.moves) == self._steps or cluster.rules.violated:
+        if len(self.moves) == self._steps or cluster.rules.findings:
             return None
         for _ in range(DRAWS_MAX):
             part = self._choose_part()

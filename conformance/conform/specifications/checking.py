@@ -15,8 +15,10 @@ from kubeproof.conformance.conform.specifications.cluster import CLUSTER
 from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle
 from kubeproof.conformance.conform.specifications.views import Views
 from kubeproof.conformance.conform.specifications.workloads import WORKLOADS
-from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleViolation
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
+from kubeproof.conformance.run.details.evidence import FailedGuard
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -28,14 +30,14 @@ ORACLES = (*WORKLOADS, *CLUSTER)
 
 
 class Refinement(NamedTuple):
-    """The verdicts on specifications, by their names.
+    """What the specifications say about a test, by their names.
 
-    A `checked` one has explained a write by an action. A `violated` one has the step and the sentence of the first write that
-    it forbids. An `unchecked` one has the reason for which it could not decide about a write.
+    A `checked` one has decided about a write. Each forbidden write has a finding. An `unchecked` specification has the reason
+    for which it could not decide about a write.
     """
 
     checked: frozenset[str]
-    violated: Mapping[str, RuleViolation]
+    findings: Sequence[RuleFinding]
     unchecked: Mapping[str, str]
 
 
@@ -45,7 +47,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     accounts |= {SCHEDULER}.intersection(replaces)
     views = Views(setup, writes)
     checked: set[str] = set()
-    violated: dict[str, RuleViolation] = {}
+    findings: list[RuleFinding] = []
     unchecked: dict[str, str] = {}
     for oracle in ORACLES:
         if accounts.isdisjoint(oracle.controllers):
@@ -59,15 +61,23 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
             if decision.caveat:
                 unchecked.setdefault(oracle.name, f"{description}, which the specification cannot decide: {decision.caveat}")
             else:
-                violated[oracle.name] = RuleViolation(writes[index].step, f"{description}, but {decision.rejection}")
-                break
-    return Refinement(frozenset(checked | violated.keys()), violated, unchecked)
+                checked.add(oracle.name)
+                witness = Witness(index, writes[index], (write.value,))
+                findings.append(_make_finding(oracle.name, description, decision.rejection, writes[index], witness))
+    return Refinement(frozenset(checked), findings, unchecked)
+
+
+def _make_finding(name: str, description: str, rejection: NotAllowed, write: RecordedWrite, witness: Witness) -> RuleFinding:
+    guard = None
+    if rejection.action and rejection.guard:
+        guard = FailedGuard(name, rejection.action, rejection.guard)
+    return Finding(name, f"{description}, but {rejection}", rejection.reason, (write.key,), write.step, (witness,), guard)
 
 
 class _Decision(NamedTuple):
-    """Why a specification rejects a write, or "" if an action explains it."""
+    """Why a specification rejects a write, or None if an action explains it."""
 
-    rejection: str = ""
+    rejection: NotAllowed | None = None
     caveat: str = ""
 
 
@@ -123,5 +133,5 @@ class _Checker:
         try:
             actions = self._judge.check(abstraction.localize(abstraction.take([excerpt.write], step)))
         except NotAllowed as error:
-            return _Decision(str(error), excerpt.caveat)
+            return _Decision(error, excerpt.caveat)
         return _Decision() if actions else None

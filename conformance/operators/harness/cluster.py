@@ -239,6 +239,7 @@ class Cluster:
         self.note_settled()
         self._base = dict(self.objects)
         self.writes = []
+        self.rules.position = 0
         self.versions = []
         self.start_step(0)
 
@@ -373,14 +374,21 @@ class Cluster:
             self.rules.note_settled(is_any_cache_stale=is_any_cache_stale)
 
     def _observe(self, change: Write) -> None:
-        """Check a write to the store, and record it unless it only concerns a leader lock or a heartbeat."""
+        """Record and check a write to the store."""
         origin = ORIGIN.get() or Origin(USER, "apply")
         key = derive_object_key(change)
         if key.resource in UNRECORDED:
             return
         # An operator is an actor of its own, whichever user agent it sends.
         actor = origin.controller or identify_actor(origin.actor)
-        self.rules.check_write(change._replace(actor=actor, request=origin.request), self.now)
+        recorded = self._record(change, key, origin)
+        self.rules.check_write(change._replace(actor=actor, request=origin.request), self.now, recorded)
+        self.rules.position = len(self.writes)
+        if recorded:
+            self.on_write(key)
+
+    def _record(self, change: Write, key: Key, origin: Origin) -> RecordedWrite | None:
+        """Apply a write to the objects, and record it unless it only concerns a leader lock or a heartbeat."""
         if self.replacement.names and not is_lock(change):
             self.journal.append(change._replace(time=self.wall.read()))
         table = self.locks if is_lock(change) else self.objects
@@ -389,7 +397,7 @@ class Cluster:
             table[key] = change.new
         is_node_update = origin.actor.startswith("kubelet/") and change.kind == "nodes"
         if is_lock(change) or (is_node_update and only_updates_times(change.old, change.new)):
-            return
+            return None
         write = RecordedWrite(self.step, origin.actor, origin.verb, key, old, change.new)
         if origin.completes:
             write = origin.completes(write)
@@ -399,7 +407,7 @@ class Cluster:
             self._rollout_at = self.wall.read()
         self.writes.append(write)
         self.versions.append(change.revision)
-        self.on_write(key)
+        return write
 
 
 def _is_unscheduled(value: Object) -> bool:

@@ -181,7 +181,7 @@ class Execution:
             processor_s=self._deployment.processor_s,
             checked_rules=frozenset(self._cluster.rules.monitor.checked),
             unchecked_rules=self._cluster.rules.monitor.unchecked,
-            violated_rules=self._cluster.rules.violated,
+            rule_findings=tuple(self._cluster.rules.findings),
             title=self._log.title,
             rests=tuple(self._log.rests),
             requests=tuple(self._requests.recorded),

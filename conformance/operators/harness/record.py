@@ -13,6 +13,8 @@ from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, Protocol
 
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
+from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -146,12 +148,24 @@ class Ending(NamedTuple):
     invariants: tuple[str, ...] = ()
 
 
-class RuleViolation(NamedTuple):
-    """The first violation of a rule. It `involves_former_leader` if one has made the write, or an earlier one."""
+class Witness(NamedTuple):
+    """The evidence that a rule, a specification or the reference has against a test, after `position` of its writes."""
 
-    step: int
-    sentence: str
+    position: int
+    write: RecordedWrite | None = None
+    """The next write, if that is what is wrong."""
+    values: tuple[Object, ...] = ()
+    """The objects of the finding, as they were checked."""
     involves_former_leader: bool = False
+    """Whether a former leader has made the write, or an earlier one. Only rules report this."""
+
+
+RuleFinding = Finding[Key, Witness]
+
+
+def find_witness(finding: AnyFinding) -> Witness | None:
+    """Return the witness among the evidence of a finding."""
+    return next((evidence for evidence in finding.evidence if isinstance(evidence, Witness)), None)
 
 
 class Record(NamedTuple):
@@ -192,7 +206,10 @@ class Record(NamedTuple):
     """The rules of Kubernetes that a write could have violated."""
     unchecked_rules: Mapping[str, str] = {}
     """The rules that could not check a write, each with the reason."""
-    violated_rules: Mapping[str, RuleViolation] = {}
+    rule_findings: tuple[RuleFinding, ...] = ()
+    """One for each wrong write, and one for each wrong object after each step."""
+    gaps: tuple[Gap, ...] = ()
+    """What the test should have checked, and has not."""
     title: str = THE_OPERATOR
     """The name of the tested command in messages."""
     rests: tuple[tuple[int, int], ...] = ()
@@ -219,6 +236,14 @@ class Record(NamedTuple):
     served_webhooks: frozenset[Webhook] = frozenset()
     unserved_webhooks: Mapping[Webhook, str] = {}
     """The webhooks of which no call has succeeded, or that a step has passed without a call, each with the reason."""
+
+    @property
+    def violated_rules(self) -> dict[str, RuleFinding]:
+        """The first finding of each rule."""
+        first: dict[str, RuleFinding] = {}
+        for finding in self.rule_findings:
+            first.setdefault(finding.property, finding)
+        return first
 
 
 class OnlineChecker(Protocol):

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from math import inf
 
-from kubeproof.conformance.operators.harness.record import RuleViolation
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness
 from kubeproof.conformance.operators.harness.replacement import (
     ATTACHER,
     AUTOSCALER,
@@ -23,18 +23,22 @@ from kubeproof.conformance.operators.harness.replacement import (
     Replacement,
 )
 from kubeproof.conformance.operators.harness.scripts import find_due_rules
+from kubeproof.conformance.operators.harness.server import derive_object_key
 from kubeproof.conformance.operators.harness.wall_clock import WallClock
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import (
     MALFORMED_OBJECT_ERRORS,
     Checker,
+    describe,
     is_violated,
     load_all_rules,
     select_rules_with,
 )
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, CONFORM, FLAGS, MACHINES, Finding
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, CONFORM, FLAGS, MACHINES, Check, Mismatch
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
@@ -92,7 +96,7 @@ SKEW_S = 2.0
 
 
 class Rules:
-    """The monitor of one test. `violated` has the first violation of each rule. The cluster keeps `step` up to date."""
+    """The monitor of one test. The cluster keeps `step` up to date, and `position`, the number of its recorded writes."""
 
     def __init__(
         self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write], wall: WallClock
@@ -100,11 +104,15 @@ class Rules:
         self._wall = wall
         flags = Flags(replacement.node_grace_s, POD_ADDRESSES, replacement.scheduler_names)
         self.history = History(wall.read(), cloud, {machine.name: machine for machine in machines}, flags=flags)
+        self._plurals: dict[tuple[str, str], str] = {}
         for write in creations:
+            self._plurals[_get_type(write.value)] = write.kind
             self.history.add(write)
-        self.monitor = Monitor(RELEASE_CHECKER if replacement.names else REFERENCE_CHECKER, self.history)
-        self.violated: dict[str, RuleViolation] = {}
+        self.monitor = Monitor(RELEASE_CHECKER if replacement.names else REFERENCE_CHECKER, self.history, self._add_finding)
+        self.findings: list[RuleFinding] = []
         self.step = 0
+        self.position = 0
+        self._recorded: RecordedWrite | None = None
         self.has_former_leader_written = False
         self._replacement = replacement
         self._converged = {id_ for id_, names in ESTABLISHED_BY.items() if replacement.names.intersection(names)}
@@ -119,7 +127,7 @@ class Rules:
         latest = [version.write for versions in self.history.store.latest.values() for version in versions.values()]
         return [write._replace(old=None, request=NO_REQUEST) for write in latest if write.new]
 
-    def check_write(self, write: Write, now: float) -> None:
+    def check_write(self, write: Write, now: float, recorded: RecordedWrite | None) -> None:
         """Check a write, which happens when the clock of the built-in components shows `now`."""
         self.check_cloud(now)
         if write.actor in self._replacement.actors:
@@ -129,8 +137,9 @@ class Rules:
         # a former leader may have read before its pause.
         may_be_old = write.actor == ACCOUNTS[NODE_LIFECYCLE] or self.has_former_leader_written
         self.history.read = self.history.observed if may_be_old else self._settled
+        self._plurals[_get_type(write.value)] = write.kind
+        self._recorded = recorded
         self.monitor.add(write)
-        self._collect()
 
     def check_cloud(self, now: float) -> None:
         """Check the calls that the cloud has got meanwhile."""
@@ -138,7 +147,6 @@ class Rules:
         while self.history.cloud.changes:
             call = self.history.cloud.changes.pop(0)
             self.monitor.note(self.monitor.checker.check_event(CLOUD, call, self.history), call)
-        self._collect()
 
     def is_converged(self, now: float) -> bool:
         """Whether the replaced controllers have established all that they should."""
@@ -146,13 +154,12 @@ class Rules:
 
     def find_period_s(self, now: float) -> float:
         """Return how long it may take until a periodic pass establishes what is still missing."""
-        unmet = [id_ for id_, finding in self._evaluate_converged(now).items() if is_violated(finding)]
+        unmet = [id_ for id_, result in self._evaluate_converged(now).items() if is_violated(result)]
         return max((self._replacement.periods_s.get(name, 0) for id_ in unmet for name in ESTABLISHED_BY[id_]), default=0)
 
     def check_converged(self, now: float) -> None:
         """Check the state at the end of a step."""
         self.monitor.note(self._evaluate_converged(now), None)
-        self._collect()
 
     def note_settled(self, *, is_any_cache_stale: bool) -> None:
         """Note that no component has work. A replaced controller whose cache is stale may still act on earlier states."""
@@ -167,30 +174,29 @@ class Rules:
         for request in unacknowledged:
             self.history.note_failure(request)
 
-    def take_violations(self) -> dict[str, RuleViolation]:
-        """Return the violations so far and forget them, so that they hide none of a newer version."""
-        violated = self.violated
-        self.violated = {}
-        self.monitor.violations.clear()
-        return violated
+    def take_violations(self) -> list[str]:
+        """Return the rules that are violated so far, and forget their findings, which are not those of a newer version."""
+        violated = dict.fromkeys(finding.property for finding in self.findings)
+        self.findings = []
+        return [*violated]
 
     def note_failed_creation(self) -> None:
         """Note that admission may have counted an object that does not exist. A quota keeps that until its resync."""
         self._converged.discard(QUOTAS)
 
-    def _evaluate_converged(self, now: float) -> dict[str, Finding]:
+    def _evaluate_converged(self, now: float) -> dict[str, Check]:
         self._set_time(now)
-        findings = {}
+        results = {}
         due = self._converged
         if script := self._replacement.script:
             due = due & find_due_rules(script, self.step)
         # A result names the first violation, and a missing pod says more than a wrong count of pods.
         for id_ in sorted(due, key=lambda id_: (CONFORM in load_all_rules()[id_].needs, id_)):
             try:
-                findings[id_] = load_all_rules()[id_].holds(None, self.history)
+                results[id_] = load_all_rules()[id_].holds(None, self.history)
             except MALFORMED_OBJECT_ERRORS as error:
                 self.monitor.unchecked.setdefault(id_, f"it cannot read the objects after step {self.step}: {error!r}")
-        return findings
+        return results
 
     def _set_time(self, now: float) -> None:
         """Set the rules' clock. With a replaced component that is real time, and the built-in ones count as skewed."""
@@ -203,6 +209,19 @@ class Rules:
         self._behind_s = max(self._behind_s, self.history.now - now)
         self.history.skew_s = SKEW_S + self._ahead_s + self._behind_s
 
-    def _collect(self) -> None:
-        for id_, sentence in self.monitor.violations.items():
-            self.violated.setdefault(id_, RuleViolation(self.step, sentence, self.has_former_leader_written))
+    def _add_finding(self, rule: str, mismatch: Mismatch, cause: object) -> None:
+        values = [mismatch.about, *mismatch.related]
+        recorded = None
+        if isinstance(cause, Write):
+            values.append(cause.value)
+            recorded = self._recorded
+        objects = {self._derive_key(value): value for value in values if value}
+        witness = Witness(self.position, recorded, tuple(objects.values()), self.has_former_leader_written)
+        self.findings.append(Finding(rule, describe(mismatch, cause), mismatch.code, tuple(objects), self.step, (witness,)))
+
+    def _derive_key(self, value: Object) -> Key:
+        return derive_object_key(Write("", self._plurals[_get_type(value)], None, value))
+
+
+def _get_type(value: Object) -> tuple[str, str]:
+    return value["apiVersion"], value["kind"]

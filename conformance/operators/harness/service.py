@@ -97,7 +97,7 @@ class Service:
             sender = self._name_controller(call)
             changes = len(cluster.journal) - since
             served = Served(sender, str(replica.number), request, response, cluster.wall.read(), changes, cluster.step)
-            cluster.journal.append(served._replace(undelivered=undelivered))
+            cluster.journal.append(served._replace(undelivered=undelivered, position=len(cluster.writes)))
 
     def correct_journal(self, call: Call, response: Response) -> None:
         """Record that a fault has replaced the response to the request that was just served."""

@@ -110,7 +110,9 @@ def test_a_wrong_write_is_a_violation_with_its_field():
     assert explain(record)[1] == []
     wrong, [difference] = explain(plant_another_image(record))
     assert 'spec.containers[0].image "app:0", where the reference has "app:1"' in difference
-    assert wrong.violated_rules[EXPLAINED][:2] == (1, difference)
+    [finding] = wrong.rule_findings
+    assert (finding.property, finding.step, finding.message) == (EXPLAINED, 1, difference)
+    assert finding.objects == (finding.evidence[0].write.key,)
 
 
 @pytest.mark.long

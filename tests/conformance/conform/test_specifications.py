@@ -229,7 +229,7 @@ PLANTED = [
 @pytest.mark.long
 def test_the_reference_refines_all_specifications_in_one_plan():
     refinement = Edited().check()
-    assert refinement == ({oracle.name for oracle in ORACLES}, {}, {})
+    assert refinement == ({oracle.name for oracle in ORACLES}, [], {})
     assert refinement.checked == {specification for _, specification, _ in PLANTED}
     assert pickle.loads(pickle.dumps(refinement)) == refinement
 
@@ -238,9 +238,9 @@ def test_the_reference_refines_all_specifications_in_one_plan():
 def test_a_planted_write_is_rejected_by_its_guard(plant, specification, guard):
     record = Edited()
     plant(record)
-    violated = record.check().violated
-    assert violated.keys() == {specification}
-    step, sentence, _ = violated[specification]
+    findings = record.check().findings
+    assert {finding.property for finding in findings} == {specification}
+    step, sentence = findings[0].step, findings[0].message
     assert step == 99
     assert guard in sentence
     assert sentence.startswith(record.writes[-1].controller)
@@ -253,7 +253,7 @@ def test_only_the_writes_of_replaced_controllers_are_checked():
     record.writes[-1] = record.writes[-1]._replace(
         replica=0, controller="", actor="kube-controller-manager/replicaset-controller"
     )
-    assert not record.check().violated
+    assert not record.check().findings
 
 
 @pytest.mark.parametrize("has_observed", [False, True])
@@ -264,7 +264,7 @@ def test_a_write_may_rest_on_a_stale_cache_until_the_replica_has_caught_up(has_o
     record.add("", "pods", lost, None)
     record.change("", "replicasets.apps", record.find("replicasets.apps", has_size("rolling", 2)), "spec", replicas=1)
     record.add_twin("replicaset-controller", lost, observed=None if has_observed else before)
-    assert ("replica_set" in record.check().violated) == has_observed
+    assert any(finding.property == "replica_set" for finding in record.check().findings) == has_observed
 
 
 def test_no_stale_cache_excuses_that_a_controller_ignores_its_own_writes():
@@ -273,9 +273,9 @@ def test_no_stale_cache_excuses_that_a_controller_ignores_its_own_writes():
     lost = record.find("pods", is_of("rolling"))
     record.add("", "pods", lost, None)
     record.add("replicaset-controller", "pods", None, lost | {"metadata": lost["metadata"] | {"name": "new", "uid": "new"}})
-    assert not record.check().violated
+    assert not record.check().findings
     record.add_twin("replicaset-controller", lost, observed=before)
-    assert record.check().violated.keys() == {"replica_set"}
+    assert {finding.property for finding in record.check().findings} == {"replica_set"}
 
 
 def test_a_rejection_of_what_the_specification_lacks_is_no_violation():
@@ -297,4 +297,4 @@ def test_a_lagging_watch_raises_no_false_alarm():
     plan = {"replaces": ["replicaset-controller"], "setup": [workload("ReplicaSet", "web", replicas=2)], "steps": steps}
     setup, record, replaces = run(json.dumps(plan), Fault("hold", 1, resource="replicasets.apps", span=2))
     assert [write.verb for write in record.writes if write.point and write.key.resource == "pods"][:1] == ["create"]
-    assert check_refinement(setup, record.writes, replaces) == ({"replica_set"}, {}, {})
+    assert check_refinement(setup, record.writes, replaces) == ({"replica_set"}, [], {})

@@ -101,6 +101,8 @@ class Served(NamedTuple):
     """The step of the test's plan."""
     undelivered: Sequence[int] = ()
     """For each stalled watch of the sender, the revision of the first event that it lacks."""
+    position: int = 0
+    """The number of writes that the test has recorded, including those of this request."""
 
 
 def identify_actor(user_agent: str, user: str = "") -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterator
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, format_amount, parse_amounts, sum_pod_resources
@@ -36,9 +37,9 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     FORBIDDEN,
     RESPONSE,
     SCRIPT,
-    Finding,
+    Check,
+    Mismatch,
     Outcome,
-    Violation,
     converged,
     expect,
     on,
@@ -67,7 +68,7 @@ def _find_earlier_writes(write: Write, history: History, kind: str) -> list[Writ
 
 
 @on_request(*KINDS)
-def preconditions_are_kept(write: Write, history: History) -> Finding:
+def preconditions_are_kept(write: Write, history: History) -> Check:
     """A request that names a UID or a resource version changes no object that has another.
     Otherwise it overwrites what its sender has not read."""
     body = write.body
@@ -84,32 +85,32 @@ def preconditions_are_kept(write: Write, history: History) -> Finding:
 
 
 @on_request(*KINDS)
-def no_update_is_lost(write: Write, _history: History) -> Finding:
+def no_update_is_lost(write: Write, _history: History) -> Check:
     """A request that does not replace an object keeps the labels that it does not name, and its UID.
     Otherwise it undoes a concurrent write."""
     replaces = write.request.method == "PUT" and write.request.path.endswith(name(write.value))
     if write.old is None or write.new is None or replaces:
         return None
     if uid(write.old) != uid(write.new):
-        return Violation(f"the UID {uid(write.old)}", uid(write.new))
+        return Mismatch(f"the UID {uid(write.old)}", uid(write.new))
     others = {key: value for key, value in labels(write.old).items() if f'"{key}"'.encode() not in write.request.body}
     return expect(others.items() <= labels(write.new).items(), f"the labels {others}", labels(write.new))
 
 
 @on("pods", "replicasets", when=(UPDATES, DELETES), needs=SCRIPT, source=STATUS)
-def status_and_spec_are_apart(write: Write, _history: History) -> Finding:
+def status_and_spec_are_apart(write: Write, _history: History) -> Check:
     """A write of the status leaves the spec alone, and the generation rises with each change of the spec but a binding.
     Otherwise controllers miss the change. After an upgrade, a real API server adds new defaults in any write."""
     if write.old is None or write.new is None or write.old["spec"] == write.new["spec"]:
         return True
     if write.request.path.endswith("/status"):
-        return Violation("the same spec", write.new["spec"])
+        return Mismatch("the same spec", write.new["spec"])
     old, new = (value["metadata"]["generation"] for value in (write.old, write.new))
     return expect(new > old, f"a generation above {old}", new)
 
 
 @on("pods", when=(BINDS, UPDATES, DELETES), source="concepts/workloads/pods/pod-lifecycle/#pod-lifetime")
-def bound_once(write: Write, _history: History) -> Finding:
+def bound_once(write: Write, _history: History) -> Check:
     """A pod keeps its node, and gets none while it is being deleted or has a scheduling gate. Otherwise it may run twice."""
     old = node_of(write.old)
     new = node_of(write.value)
@@ -120,22 +121,22 @@ def bound_once(write: Write, _history: History) -> Finding:
 
 
 @on("pods", "replicasets", when=UPDATES, source=f"{CONCEPTS}#resource-deletion")
-def deletions_are_final(write: Write, _history: History) -> Finding:
+def deletions_are_final(write: Write, _history: History) -> Check:
     """An object that is being deleted stays so, and gets neither a longer grace period nor a new finalizer.
     Otherwise it lives on beside its replacement."""
     if not is_deleted(write.old):
         return None
     if not is_deleted(write.new):
-        return Violation("a deletion timestamp", "none")
+        return Mismatch("a deletion timestamp", "none")
     if added := {*finalizers(write.new)} - {*finalizers(write.old)} - COLLECTOR_FINALIZERS:
-        return Violation("no new finalizer", min(added))
+        return Mismatch("no new finalizer", min(added))
     old = _get_grace_period_s(write.old)
     new = _get_grace_period_s(write.new)
     return expect(new <= old, f"a grace period of at most {old} s", f"{new} s")
 
 
 @on_request(*KINDS, when=(UPDATES, DELETES, REMOVES))
-def deletions_wait(write: Write, history: History) -> Finding:
+def deletions_wait(write: Write, history: History) -> Check:
     """A deletion is never taken back, and an object stays while it has a finalizer or a grace period.
     Otherwise nothing cleans up after it."""
     if write.change == UPDATES:
@@ -162,7 +163,7 @@ def _get_grace_period_s(value: Object | None) -> int:
 
 
 @on_request(RESPONSE)
-def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
+def accepted_writes_take_effect(outcome: Outcome, history: History) -> Check:
     """When a deletion, an eviction, a binding or a patch of labels succeeds, the object is as it was requested to be.
     Otherwise its sender never repeats it."""
     if outcome.code >= 400 or not (
@@ -181,7 +182,7 @@ def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
 
 
 @on(RESPONSE, needs=SCRIPT, source=f"{CONCEPTS}#resource-versions")
-def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
+def reads_are_fresh(outcome: Outcome, history: History) -> Check:
     """A read without a version has the latest state. With one, it has a state that is not older, or exactly that one if it
     asks for it. A list has the objects of the version that it names. Otherwise a client goes back in time."""
     request = outcome.request
@@ -203,7 +204,7 @@ def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     if request.query.get("resourceVersionMatch") == "Exact":
         allowed = allowed[:1]
     if state.number not in allowed:
-        return Violation(f"the {kind} of the version {wanted or 'that is the latest'}", _get_version(body))
+        return Mismatch(f"the {kind} of the version {wanted or 'that is the latest'}", _get_version(body))
     stored = sorted(map(_get_version, state.all(kind)))
     listed = sorted(map(_get_version, body["items"]))
     return expect(listed == stored, f"{kind} with the versions {stored}", listed)
@@ -214,7 +215,7 @@ def _get_version(value: Object) -> str:
 
 
 @on_request("pods", "poddisruptionbudgets", source="concepts/scheduling-eviction/api-eviction/")
-def evictions_are_counted(write: Write, history: History) -> Finding:
+def evictions_are_counted(write: Write, history: History) -> Check:
     """The eviction of a ready pod first takes a disruption that an up-to-date budget allows, and notes the pod there.
     Otherwise concurrent evictions exceed the budget."""
     if not write.request.path.endswith("/eviction") or write.old is None:
@@ -247,7 +248,7 @@ def _select_unscoped(quotas: list[Object]) -> list[Object]:
 
 
 @on("pods", "configmaps", when=CREATES, reads="resourcequotas", source=QUOTAS)
-def quotas_are_kept(write: Write, history: History) -> Finding:
+def quotas_are_kept(write: Write, history: History) -> Check:
     """No object is created beyond a ResourceQuota without scopes. Otherwise one namespace takes the capacity of others."""
     objects = history.objects
     kind = write.kind
@@ -261,12 +262,12 @@ def quotas_are_kept(write: Write, history: History) -> Finding:
         for resource, limit in limits[-1].items():
             used = _sum_usage(resource, kind, values)
             if _sum_usage(resource, kind, [write.value]) and all(used > cached.get(resource, used) for cached in limits):
-                return Violation(f"at most {format_amount(limit)} {resource}", format_amount(used), quota)
+                return Mismatch(f"at most {format_amount(limit)} {resource}", format_amount(used), quota, code=resource)
     return True if quotas else None
 
 
 @converged("resourcequotas", "pods", "configmaps", "secrets", source=QUOTAS)
-def quotas_show_the_usage(history: History) -> Finding:
+def quotas_show_the_usage(history: History) -> Iterator[Check]:
     """The status of a ResourceQuota without scopes has what pods, ConfigMaps and Secrets use. Otherwise it admits too many
     or too few."""
     for quota in _select_unscoped(history.objects.all("resourcequotas")):
@@ -278,8 +279,8 @@ def quotas_show_the_usage(history: History) -> Finding:
             most = _sum_usage(resource, kind, values)
             used = parse_amounts(at(quota, "status", "used")).get(resource, 0)
             if not least <= used <= most:
-                return Violation(f"a usage of {format_amount(most)} {resource}", format_amount(used), quota)
-    return True
+                yield Mismatch(f"a usage of {format_amount(most)} {resource}", format_amount(used), quota, code=resource)
+    yield True
 
 
 def _collect_addresses(service: Object | None) -> set[str]:
@@ -292,18 +293,18 @@ def _collect_addresses(service: Object | None) -> set[str]:
 
 
 @on("services", when=(CREATES, UPDATES), source="concepts/services-networking/cluster-ip-allocation/")
-def addresses_are_unique(write: Write, history: History) -> Finding:
+def addresses_are_unique(write: Write, history: History) -> Check:
     """No two Services have the same cluster IP or the same node port. Otherwise the traffic of one reaches the other."""
     if not (added := _collect_addresses(write.new) - _collect_addresses(write.old)):
         return None
     for other in history.objects.all("services"):
         if uid(other) != uid(write.value) and (shared := added & _collect_addresses(other)):
-            return Violation("a free address or port", f"{min(shared)}, which {namespace(other)}/{name(other)} has")
+            return Mismatch("a free address or port", f"{min(shared)}, which {namespace(other)}/{name(other)} has")
     return True
 
 
 @on("pods", "configmaps", when=CREATES, reads="namespaces", source=f"{ADMISSION}#namespacelifecycle")
-def namespaces_are_open(write: Write, history: History) -> Finding:
+def namespaces_are_open(write: Write, history: History) -> Check:
     """An object is created only in a namespace that existed, and was not being deleted, when the request arrived.
     Otherwise it outlives its namespace."""
     is_open = any(
@@ -313,7 +314,7 @@ def namespaces_are_open(write: Write, history: History) -> Finding:
 
 
 @on("pods", when=CREATES, needs=SCRIPT, source=ADMISSION)
-def pods_are_admissible(write: Write, history: History) -> Finding:
+def pods_are_admissible(write: Write, history: History) -> Check:
     """A new pod keeps to the LimitRanges and the security level of its namespace, and its account and priority class exist.
     Otherwise these policies bind no pod. The flags of a real API server may exempt it."""
     objects = history.objects
@@ -322,19 +323,19 @@ def pods_are_admissible(write: Write, history: History) -> Finding:
     for limit in (limit for limit_range in objects.all("limitranges", pod_namespace) for limit in limit_range["spec"]["limits"]):
         for size in (at(container, "resources", "limits", "cpu") for container in spec["containers"]):
             if not parse_amount(limit["min"]["cpu"]) <= parse_amount(size) <= parse_amount(limit["max"]["cpu"]):
-                return Violation(f"a limit from {limit['min']['cpu']} to {limit['max']['cpu']} cpu", size)
+                return Mismatch(f"a limit from {limit['min']['cpu']} to {limit['max']['cpu']} cpu", size)
     containers = spec["containers"] + items(spec, "initContainers")
     is_privileged = spec.get("hostNetwork") or any(at(container, "securityContext", "privileged") for container in containers)
     if is_privileged and (level := labels(objects.get("namespaces", pod_namespace)).get("pod-security.kubernetes.io/enforce")):
-        return Violation(f"a pod of the level {level}", "a privileged one")
+        return Mismatch(f"a pod of the level {level}", "a privileged one")
     if not objects.get("serviceaccounts", spec["serviceAccountName"], pod_namespace):
-        return Violation("a service account that exists", spec["serviceAccountName"])
+        return Mismatch("a service account that exists", spec["serviceAccountName"])
     priority = at(objects.get("priorityclasses", spec["priorityClassName"]), "value") if "priorityClassName" in spec else 0
     return expect(spec["priority"] == priority, f"the priority {priority}", spec["priority"])
 
 
 @on_request(FORBIDDEN, source="concepts/security/controlling-access/")
-def forbidden_requests_fail(outcome: Outcome, _history: History) -> Finding:
+def forbidden_requests_fail(outcome: Outcome, _history: History) -> Check:
     """A request that a limit, a quota, a role, a policy or a budget forbids is rejected. A dry run changes nothing.
     Otherwise these protect nothing."""
     if "dryRun" in outcome.request.query or b"dryRun" in outcome.request.body:
@@ -347,7 +348,7 @@ def forbidden_requests_fail(outcome: Outcome, _history: History) -> Finding:
     *("resourcequotas", "poddisruptionbudgets", "deployments", "statefulsets", "daemonsets", "jobs", "pods"),
     source=STATUS,
 )
-def subresources_keep_to_their_part(write: Write, _history: History) -> Finding:
+def subresources_keep_to_their_part(write: Write, _history: History) -> Check:
     """A request to the subresource `status` leaves the spec alone. One to the object leaves the status alone.
     Otherwise the permission for one part covers the other."""
     if write.old is None or write.new is None or write.request.method != "PATCH":

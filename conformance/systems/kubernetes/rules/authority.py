@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import REPLICA_CONTROLLERS
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CONFORM, Finding, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CONFORM, Check, expect, on
 from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES
 
 OWNERS = "metadata.ownerReferences"
@@ -99,7 +99,7 @@ def _list_changes(path: str, old: Any, new: Any) -> Iterator[tuple[str, Any]]:
 
 
 @on(*KINDS, by=WRITABLE, when=(UPDATES, BINDS), reads=MUTATORS, needs=BODIES, source="concepts/architecture/controller/#design")
-def only_own_fields_are_written(write: Write, history: History) -> Finding:
+def only_own_fields_are_written(write: Write, history: History) -> Check:
     """A controller or the scheduler changes only the fields that it is responsible for, unless admission mutates its writes.
     Otherwise it overwrites what a user has specified, or what a kubelet has reported."""
     if write.request.method == "DELETE":
@@ -129,7 +129,7 @@ def _list_foreign_entries(value: Object | None) -> set[str]:
 
 
 @on(*KINDS, by=WRITABLE, when=UPDATES, reads=MUTATORS, needs=CONFORM, source="concepts/architecture/controller/#design")
-def foreign_entries_stay(write: Write, history: History) -> Finding:
+def foreign_entries_stay(write: Write, history: History) -> Check:
     """A controller or the scheduler keeps the conditions, labels, annotations, finalizers and taints of other projects that it
     has observed. Otherwise it undoes the work of another controller."""
     # The status of a StatefulSet is built anew in each sync, and has no conditions (updateStatefulSet).

@@ -31,8 +31,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CONFORM,
     SCRIPT,
     WRITE,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     converged,
     each_of,
     expect,
@@ -53,7 +53,7 @@ on_scaling = partial(on, "replicasets", by=AUTOSCALER, reads=AUTOSCALERS, needs=
 
 
 @on(WRITE, by=AUTOSCALER, when=UPDATES, reads=AUTOSCALERS, source=PAGE + "#implicit-maintenance-mode-deactivation")
-def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
+def autoscalers_keep_their_range(write: Write, history: History) -> Check:
     """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone.
     Otherwise costs or availability are unbounded."""
     target = write.value
@@ -69,19 +69,19 @@ def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
         (spec.get("minReplicas", 1), spec["maxReplicas"]) for spec in specs if spec["scaleTargetRef"]["name"] == name(target)
     ]
     if not ranges:
-        return Violation("an autoscaler with this target", "none")
+        return Mismatch("an autoscaler with this target", "none")
     # Unless minReplicas is 0, a target that was scaled to zero is in maintenance mode.
     if min(ranges)[0] and not any(map(get_spec_replicas, history.list_cached_versions(write.kind, uid(target))[:-1])):
-        return Violation("to stay at 0 replicas", replicas)
+        return Mismatch("to stay at 0 replicas", replicas)
     return expect(any(least <= replicas <= most for least, most in ranges), "{} to {} replicas".format(*ranges[0]), replicas)
 
 
 @converged(AUTOSCALERS, *SCALABLE, needs=CONFORM, source=PAGE + "#how-does-a-horizontalpodautoscaler-work")
-def autoscalers_reach_their_range(history: History) -> Finding:
+def autoscalers_reach_their_range(history: History) -> Check:
     """A workload with one autoscaler has between its minReplicas and maxReplicas, or none, whatever the metrics are.
     Otherwise a change of the range has no effect."""
 
-    def check(target: Object) -> Finding:
+    def check(target: Object) -> Check:
         specs = [autoscaler["spec"] for autoscaler in history.objects.all(AUTOSCALERS, namespace(target))]
         reference = {"apiVersion": target["apiVersion"], "kind": target["kind"], "name": name(target)}
         ranges = [(spec.get("minReplicas", 1), spec["maxReplicas"]) for spec in specs if spec["scaleTargetRef"] == reference]
@@ -157,7 +157,7 @@ def _compute_needed_replicas(objects: Objects, *, is_down: bool) -> Fraction | f
 
 
 @on_scaling(source=PAGE + "#algorithm-details")
-def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
+def autoscalers_follow_the_load(write: Write, history: History) -> Check:
     """An autoscaler scales only beyond its tolerance, and no further than the load has required during its whole window.
     Otherwise the replicas flap."""
     if (spec := _get_spec_if_in_range(write, history)) is None:
@@ -190,7 +190,7 @@ def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
 
 
 @on_scaling(source=PAGE + "#scaling-policies")
-def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
+def autoscalers_keep_their_pace(write: Write, history: History) -> Check:
     """Within the period of a policy, an autoscaler adds or removes no more pods than it allows. By default it at most doubles.
     Otherwise a spike overwhelms the cluster."""
     if (spec := _get_spec_if_in_range(write, history)) is None:
@@ -215,7 +215,7 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
 
 
 @converged(AUTOSCALERS, "pods", needs=SCRIPT, source=PAGE + "#algorithm-details")
-def autoscalers_respond(history: History) -> Finding:
+def autoscalers_respond(history: History) -> Check:
     """Without windows and policies, a workload follows a load that needs clearly more or fewer pods than it has.
     Otherwise it is overloaded, or idle."""
     objects = history.objects

@@ -16,7 +16,7 @@ from pkgutil import iter_modules
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, Rule, Violation
+from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
 
 MALFORMED_OBJECT_ERRORS = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
 """The exceptions that a rule may raise for a malformed object, which no API server has validated."""
@@ -49,20 +49,20 @@ class Checker:
             if (kind in rule.kinds or WRITE in rule.kinds) and _allows(rule.actors, actor) and _allows(rule.changes, change)
         ]
 
-    def check_write(self, write: Write, history: History) -> dict[str, Finding]:
-        """Check the latest write of a history, and return the findings by rule id.
+    def check_write(self, write: Write, history: History) -> dict[str, Check]:
+        """Check the latest write of a history, and return the results by rule id.
 
         A violation is dropped if the controller may have acted on a state that the history has already forgotten.
         """
-        findings = {rule.id: rule.holds(write, history) for rule in self.about(write.kind, write.actor, write.change)}
+        results = {rule.id: rule.holds(write, history) for rule in self.about(write.kind, write.actor, write.change)}
         return {
-            rule_id: finding
-            for rule_id, finding in findings.items()
-            if not (is_violated(finding) and history.is_from_slow_sync(write))
+            rule_id: result
+            for rule_id, result in results.items()
+            if not (is_violated(result) and history.is_from_slow_sync(write))
         }
 
-    def check_event(self, event: str, cause: object, history: History) -> dict[str, Finding]:
-        """Check an event other than a write, such as CONVERGED, and return the findings by rule id."""
+    def check_event(self, event: str, cause: object, history: History) -> dict[str, Check]:
+        """Check an event other than a write, such as CONVERGED, and return the results by rule id."""
         return {rule.id: rule.holds(cause, history) for rule in self.rules if event in rule.kinds}
 
 
@@ -70,20 +70,20 @@ def _allows(names: Collection[str], name_: str | None) -> bool:
     return not names or name_ is None or name_ in names
 
 
-def is_violated(finding: Finding) -> bool:
+def is_violated(result: Check) -> bool:
     """Whether a rule applies, and is not kept."""
-    return finding is not None and not finding
+    return result is not None and not result
 
 
-def describe(finding: Finding, cause: object = None) -> str:
+def describe(result: Check, cause: object = None) -> str:
     """Return a violation as a sentence: who did what to which object, what was expected, and what was found."""
     parts = []
     if isinstance(cause, Write):
         parts.append(f"{cause.actor or 'a client'} {cause.change} {_describe_object(cause.value, cause.kind)}")
-    if isinstance(finding, Violation):
-        if finding.about is not None:
-            parts.append(_describe_object(finding.about, "the object"))
-        parts.append(f"expected {finding.expected}, got {finding.got}")
+    if isinstance(result, Mismatch):
+        if result.about is not None:
+            parts.append(_describe_object(result.about, "the object"))
+        parts.append(f"expected {result.expected}, got {result.got}")
     return ": ".join(parts)
 
 

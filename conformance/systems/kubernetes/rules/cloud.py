@@ -35,8 +35,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     FLAGS,
     REFERENCE,
     SCRIPT,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     converged,
     expect,
     on,
@@ -71,18 +71,18 @@ def _get_volume_and_node(attachment: Object) -> tuple[str, str]:
 
 
 @on(CLOUD, "services", needs=CLOUD, source=f"{BALANCERS}#garbage-collecting-load-balancers")
-def balancers_have_a_service(_cause: object, history: History) -> Finding:
+def balancers_have_a_service(_cause: object, history: History) -> Check:
     """While a load balancer exists, its Service has the finalizer that keeps it. Otherwise the load balancer leaks."""
     balancers = history.cloud.state.resources.balancers
     for balancer in balancers:
         service_namespace, service_name = balancer.service.split("/")
         if FINALIZER not in finalizers(history.objects.get("services", service_name, service_namespace)):
-            return Violation(f"a Service {balancer.service} with the finalizer {FINALIZER}", "only its load balancer")
+            return Mismatch(f"a Service {balancer.service} with the finalizer {FINALIZER}", "only its load balancer")
     return True if balancers else None
 
 
 @converged("services", "nodes", needs=CLOUD, source=BALANCERS)
-def services_have_their_balancer(history: History) -> Finding:
+def services_have_their_balancer(history: History) -> Check:
     """Exactly the Services of type LoadBalancer without a class have one, with all nodes that are not excluded behind it, and its
     own address in their status. Otherwise a Service cannot be reached, or a load balancer leaks."""
     nodes = tuple(sorted(name(node) for node in history.objects.all("nodes") if labels(node).get(EXCLUDED, "false") == "false"))
@@ -97,19 +97,19 @@ def services_have_their_balancer(history: History) -> Finding:
 
 
 @on(CLOUD, reads="nodes", needs=(CLOUD, FLAGS), source=ROUTES)
-def routes_stay(call: Any, history: History) -> Finding:
+def routes_stay(call: Any, history: History) -> Check:
     """A route is deleted only if it is for pods, and its node does not have that range. Otherwise pods are cut off."""
     if type(call).__name__ != "DeleteRoute":
         return None
     if not _is_for_pods(call.cidr, history):
-        return Violation(f"that the route to {call.cidr} stays, which is not for pods", "its deletion")
+        return Mismatch(f"that the route to {call.cidr} stays, which is not for pods", "its deletion")
     nodes = [history.get_state(number).get("nodes", call.node) for number in range(history.read, history.count + 1)]
     is_unused = any(call.cidr not in items(node, "spec", "podCIDRs") for node in nodes)
     return expect(is_unused, f"that its route to {call.cidr} stays", "its deletion", nodes[-1])
 
 
 @on("nodes", by="route-controller", when=UPDATES, needs=CLOUD, source=ROUTES)
-def available_networks_have_routes(write: Write, history: History) -> Finding:
+def available_networks_have_routes(write: Write, history: History) -> Check:
     """A node's network is declared available only when the cloud has its route. Otherwise it gets unreachable pods."""
     if has(write.new, "NetworkUnavailable"):
         return None
@@ -119,7 +119,7 @@ def available_networks_have_routes(write: Write, history: History) -> Finding:
 
 
 @converged("nodes", needs=(CLOUD, FLAGS), source=ROUTES)
-def routes_lead_to_their_nodes(history: History) -> Finding:
+def routes_lead_to_their_nodes(history: History) -> Check:
     """The routes for pods are exactly those to the ranges of the nodes. Otherwise packets are lost, or routes leak."""
     routes = {(route.node, route.cidr) for route in history.cloud.state.resources.routes if _is_for_pods(route.cidr, history)}
     wanted = {(name(node), cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")}
@@ -129,11 +129,11 @@ def routes_lead_to_their_nodes(history: History) -> Finding:
 
 
 @on("nodes", by=CLOUD_NODES, when=DELETES, needs=CLOUD, source=INSTANCES)
-def nodes_with_instances_stay(write: Write, history: History) -> Finding:
+def nodes_with_instances_stay(write: Write, history: History) -> Check:
     """The cloud's controller deletes only a node that is not ready, and has no instance. Otherwise the pods of a running
     machine are collected."""
     if all(has(node, "Ready") for node in history.list_cached_versions("nodes", uid(write.value))):
-        return Violation("a node that is not ready", "Ready")
+        return Mismatch("a node that is not ready", "Ready")
     instance_id = at(write.value, "spec", "providerID") or name(write.value)
     states = _list_recent_resources(history, "instances")
     if UNINITIALIZED in collect_taint_keys(write.old):
@@ -143,13 +143,13 @@ def nodes_with_instances_stay(write: Write, history: History) -> Finding:
 
 
 @on("nodes", by=CLOUD_NODES, when=DELETES, needs=REFERENCE, source=INSTANCES)
-def uninitialized_nodes_stay(write: Write, _history: History) -> Finding:
+def uninitialized_nodes_stay(write: Write, _history: History) -> Check:
     """The cloud's controller deletes no node whose instance it has not found yet. Otherwise a new machine never joins."""
     return expect(UNINITIALIZED not in collect_taint_keys(write.old), "an initialized node", f"the taint {UNINITIALIZED}")
 
 
 @on("nodes", by=CLOUD_NODES, when=UPDATES, needs=CLOUD, source=INSTANCES)
-def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Finding:
+def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Check:
     """A node loses the taint of new nodes only together with getting the ID and the zone of its instance. Otherwise pods are
     bound to it regardless of its zone."""
     if UNINITIALIZED not in collect_taint_keys(write.old) - collect_taint_keys(write.new):
@@ -166,19 +166,19 @@ def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Fin
 
 
 @converged("nodes", needs=(CLOUD, SCRIPT), source=INSTANCES)
-def stopped_instances_have_a_taint(history: History) -> Finding:
+def stopped_instances_have_a_taint(history: History) -> Check:
     """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down, unless that has restarted.
     Otherwise a stopped machine gets pods, or a running one gets none."""
     stopped = [instance.provider_id for instance in history.cloud.state.resources.instances if instance.is_shut_down]
     for node in history.objects.all("nodes"):
         is_stopped = at(node, "spec", "providerID") in stopped and not has(node, "Ready")
         if is_stopped != (SHUTDOWN in collect_taint_keys(node)):
-            return Violation(f"{'the' if is_stopped else 'no'} taint {SHUTDOWN}", sorted(collect_taint_keys(node)), node)
+            return Mismatch(f"{'the' if is_stopped else 'no'} taint {SHUTDOWN}", sorted(collect_taint_keys(node)), node)
     return True
 
 
 @on("volumeattachments", reads="persistentvolumes", needs=CLOUD, source=DISKS)
-def disks_have_one_node(write: Write, history: History) -> Finding:
+def disks_have_one_node(write: Write, history: History) -> Check:
     """A volume for one node has one attachment at a time, which is reported as attached only while the cloud has it so.
     Otherwise two nodes corrupt its file system."""
     if is_deleted(write.new):
@@ -186,7 +186,7 @@ def disks_have_one_node(write: Write, history: History) -> Finding:
     volume, node = _get_volume_and_node(write.value)
     disk = at(history.objects.get("persistentvolumes", volume), "spec", "csi", "volumeHandle") or volume
     if at(write.new, "status", "attached") and (disk, node) not in history.cloud.state.resources.disks:
-        return Violation(f"that the cloud has attached {volume} to node {node}", "no such disk")
+        return Mismatch(f"that the cloud has attached {volume} to node {node}", "no such disk")
     modes = items(history.objects.get("persistentvolumes", volume), "spec", "accessModes")
     nodes = [
         other_node
@@ -197,7 +197,7 @@ def disks_have_one_node(write: Write, history: History) -> Finding:
 
 
 @on(CLOUD, needs=(CLOUD, SCRIPT), source="concepts/cluster-administration/node-shutdown/#storage-force-detach-on-timeout")
-def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
+def disks_in_use_stay_attached(call: Any, history: History) -> Check:
     """A disk is detached only if no pod on its node needs it, and the node has unmounted it: it is ready, is out of service or
     deleted, or has had six minutes. Otherwise writes are lost."""
     if type(call).__name__ != "DetachDisk":
@@ -209,7 +209,7 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
         return any(at(claim, "spec", "volumeName") == call.volume for claim in used)
 
     if all(map(is_used, history.iter_recent_states())):
-        return Violation(f"that no pod on node {call.node} uses {call.volume}", "one")
+        return Mismatch(f"that no pod on node {call.node} uses {call.volume}", "one")
     nodes = [state.get("nodes", call.node) for state in history.iter_recent_states("nodes")]
     has_unmounted = any(node is None or has(node, "Ready") or OUT_OF_SERVICE in collect_taint_keys(node) for node in nodes)
     last_used = max((write.time for number, write in enumerate(history.writes) if is_used(history.get_state(number))), default=0)
@@ -223,7 +223,7 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
 
 
 @on(CLOUD, "volumeattachments", needs=(CLOUD, SCRIPT), source=DISKS)
-def attached_disks_have_an_attachment(_cause: object, history: History) -> Finding:
+def attached_disks_have_an_attachment(_cause: object, history: History) -> Check:
     """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there. Otherwise no
     other node can use the disk."""
     unaccounted = {*history.cloud.state.resources.disks} - {*map(_get_volume_and_node, history.objects.all("volumeattachments"))}

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, WORKLOADS, Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import CACHES, SCRIPT, WRITE, Finding, Violation, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import CACHES, SCRIPT, WRITE, Check, Mismatch, converged, expect, on
 
 MANAGER = "kube-controller-manager"
 BYSTANDER = {"annotations": {"example.com/bystander": "yes"}}
@@ -43,7 +43,7 @@ def _has_list(value: Any) -> bool:
 
 
 @on(WRITE, needs=SCRIPT, source="reference/using-api/api-concepts/#patch-and-apply")
-def writes_are_conditional(write: Write, _history: History) -> Finding:
+def writes_are_conditional(write: Write, _history: History) -> Check:
     """A controller names the UID of an object that it changes or deletes, and the version if it replaces the object or
     one of its lists. Many controllers of Kubernetes do not. Otherwise it may hit a namesake, or undo another write."""
     request = write.request
@@ -66,19 +66,19 @@ def _collect_foreign_keys(value: Object | None) -> set[str]:
 
 
 @on(WRITE, needs=SCRIPT, source="concepts/architecture/controller/#design")
-def what_is_foreign_stays(write: Write, _history: History) -> Finding:
+def what_is_foreign_stays(write: Write, _history: History) -> Check:
     """A controller leaves alone the objects, finalizers, labels, taints and owners that a script marks as none of its
     business. Otherwise it undoes the work of others."""
     if not _is_sent_by_controller(write):
         return None
     if BYSTANDER["annotations"].keys() & (at(write.old, "metadata", "annotations") or ()):
-        return Violation("no write to a bystander", write.request.method)
+        return Mismatch("no write to a bystander", write.request.method)
     lost = _collect_foreign_keys(write.old) - _collect_foreign_keys(write.value)
     return expect(not lost, f"to keep {', '.join(sorted(lost))}", "its removal")
 
 
 @on("pods", by=WORKLOADS, when=(CREATES, DELETES), source="concepts/overview/working-with-objects/owners-dependents/")
-def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
+def workloads_keep_to_their_pods(write: Write, history: History) -> Check:
     """A workload controls the pods that it creates, and waits for them in a foreground deletion. It deletes only pods that
     have had a controller, and leaves them their grace period. Otherwise pods are leaked, or killed."""
     pod = write.value
@@ -87,7 +87,7 @@ def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
         return expect(is_owned, "an owner with controller and blockOwnerDeletion", owners(pod))
     versions = history.list_cached_versions("pods", uid(pod))
     if not any(map(controller, versions)):
-        return Violation("a pod with a controller", "one without")
+        return Mismatch("a pod with a controller", "one without")
     # The API server gives no grace period to a pod that it has read as ended or unbound.
     wanted_s = 0 if has_ended(pod) or not all(map(node_of, versions)) else pod["spec"].get("terminationGracePeriodSeconds", 0)
     grace_s = at(write.new, "metadata", "deletionGracePeriodSeconds") or 0
@@ -110,7 +110,7 @@ def _list_versions(pods: list[Object]) -> list[str]:
 
 
 @converged("pods", needs=(CACHES, SCRIPT), source="reference/using-api/api-concepts/#efficient-detection-of-changes")
-def caches_equal_the_store(history: History) -> Finding:
+def caches_equal_the_store(history: History) -> Check:
     """The cache of the controllers has the present version of each pod and no other, and so have its indexes. Otherwise they
     act on pods that are not there."""
     from kubeproof.impl.client import requests, view
@@ -124,7 +124,7 @@ def caches_equal_the_store(history: History) -> Finding:
     for index, value in entries:
         stored = _list_versions([pod for pod in pods if (index, value) in _list_index_entries(pod)])
         if (cached := _list_versions(cache.select(requests.PODS, getattr(view, index), value))) != stored:
-            return Violation(f"the versions {stored} {index} {value}", cached)
+            return Mismatch(f"the versions {stored} {index} {value}", cached)
     cached = _list_versions(cache.all(requests.PODS))
     return expect(cached == _list_versions(pods), f"the versions {_list_versions(pods)}", cached)
 

@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET, Write
 from kubeproof.conformance.systems.kubernetes.rules import placement
-from kubeproof.conformance.systems.kubernetes.rules.rule import MACHINES, SCRIPT, Finding, Violation, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import MACHINES, SCRIPT, Check, Mismatch, converged, expect, on
 
 LIFECYCLE = "concepts/workloads/pods/pod-lifecycle/"
 on_report = partial(on, "pods", by=KUBELET, needs=(MACHINES, SCRIPT), source=LIFECYCLE)
@@ -57,19 +57,19 @@ def _get_exit_code(status: Object, state: str = "state") -> int | None:
 
 
 @on_report()
-def containers_end_first(write: Write, history: History) -> Finding:
+def containers_end_first(write: Write, history: History) -> Check:
     """A kubelet removes a pod, or reports it terminated, only when its containers have stopped, and only a deleted pod.
     Otherwise they run beside those of its replacement."""
     if write.request.method != "DELETE" and not has_ended(write.value):
         return None
     if write.deletes:
-        return Violation("a pod that is being deleted", "an active one")
+        return Mismatch("a pod that is being deleted", "an active one")
     running = _find_running_containers(history, write.value)
     return expect(not running, "no running container", sorted(running))
 
 
 @on_report(reads="nodes", source="concepts/scheduling-eviction/assign-pod-node/#nodename")
-def machines_have_capacity(write: Write, history: History) -> Finding:
+def machines_have_capacity(write: Write, history: History) -> Check:
     """The pods whose containers run on a machine fit its node's resources, host ports, labels and NoExecute taints.
     Otherwise a pod that bypasses the scheduler takes what others have."""
     if not (node := history.objects.get("nodes", node_of(write.value))):
@@ -79,14 +79,14 @@ def machines_have_capacity(write: Write, history: History) -> Finding:
     filters = placement.capacity_is_kept, placement.ports_are_exclusive, placement.nodes_are_selected
     for pod in pods:
         if not all(find_tolerations(pod, taint) for taint in taints(node, "NoExecute")):
-            return Violation("no running container under a NoExecute taint", sorted(_find_running_containers(history, pod)), pod)
+            return Mismatch("no running container under a NoExecute taint", sorted(_find_running_containers(history, pod)), pod)
         if (violation := placement.find_violation(pod, node, running, filters)) is not None:
             return violation._replace(about=violation.about or pod)
     return True
 
 
 @on_report(source="concepts/workloads/pods/init-containers/#detailed-behavior")
-def containers_start_in_order(write: Write, history: History) -> Finding:
+def containers_start_in_order(write: Write, history: History) -> Check:
     """A container starts only when the init containers before it have succeeded, and the sidecars before it have started.
     Otherwise it lacks what they prepare."""
     pod = write.value
@@ -102,12 +102,12 @@ def containers_start_in_order(write: Write, history: History) -> Finding:
             is_passed = _get_exit_code(status) == 0
         early = running & {later["name"] for later in (*inits[number + 1 :], *pod["spec"]["containers"])}
         if early and not is_passed:
-            return Violation(f"no container before {init['name']} has passed", sorted(early))
+            return Mismatch(f"no container before {init['name']} has passed", sorted(early))
     return True
 
 
 @on_report(needs=SCRIPT, source=f"{LIFECYCLE}#restart-policy")
-def restarts_follow_the_policy(write: Write, _history: History) -> Finding:
+def restarts_follow_the_policy(write: Write, _history: History) -> Check:
     """A container is restarted only as the restartPolicy says. An init container that has succeeded does not run again.
     Otherwise work is done twice. A real kubelet does that when it loses the sandbox of a pod."""
     pod = write.value
@@ -123,7 +123,7 @@ def restarts_follow_the_policy(write: Write, _history: History) -> Finding:
 
 
 @on_report(source=f"{LIFECYCLE}#pod-readiness-gate")
-def ready_pods_serve(write: Write, history: History) -> Finding:
+def ready_pods_serve(write: Write, history: History) -> Check:
     """A pod is reported ready only if its gates are open, and its containers and sidecars run and have passed their probes.
     Otherwise it gets traffic that it cannot serve."""
     pod = write.value
@@ -135,12 +135,12 @@ def ready_pods_serve(write: Write, history: History) -> Finding:
     for container in (*pod["spec"]["containers"], *filter(is_sidecar, items(pod, "spec", "initContainers"))):
         is_probed = age_s >= (at(container, "readinessProbe", "initialDelaySeconds") or 0)
         if not is_probed or container["name"] not in running or container["image"] in ("unready", "hangs"):
-            return Violation(f"no readiness before its container {container['name']} serves", "Ready")
+            return Mismatch(f"no readiness before its container {container['name']} serves", "Ready")
     return expect(not closed, "no closed readiness gate", closed)
 
 
 @on_report(by=(), needs=SCRIPT, source=f"{LIFECYCLE}#pod-phase")
-def pods_end_for_a_reason(write: Write, history: History) -> Finding:
+def pods_end_for_a_reason(write: Write, history: History) -> Check:
     """A pod succeeds only if all its containers have, and fails only if none may be restarted. Its end is final.
     Otherwise its Job counts it wrongly. A real kubelet also fails the pods that it evicts."""
     pod = write.value
@@ -173,17 +173,17 @@ def is_overdue(pod: Object, now: float) -> bool:
 
 
 @on_report(source="concepts/services-networking/#the-kubernetes-network-model")
-def pod_addresses_are_unique(_write: Write, history: History) -> Finding:
+def pod_addresses_are_unique(_write: Write, history: History) -> Check:
     """No two pods whose containers run have the same address. Otherwise the traffic of one reaches the other."""
     addresses = [address for pod in _find_running_pods(history) if (address := at(pod, "status", "podIP"))]
     return expect(len({*addresses}) == len(addresses), "an address for each running pod", sorted(addresses))
 
 
 @converged("pods", needs=(MACHINES, SCRIPT), source=f"{LIFECYCLE}#pod-termination")
-def no_container_is_left(history: History) -> Finding:
+def no_container_is_left(history: History) -> Check:
     """No container runs for a pod that is deleted, has ended, or has passed its deadline.
     Otherwise it uses capacity that the scheduler takes for free."""
     for pod in _find_running_pods(history):
         if not history.objects.get_by_uid("pods", uid(pod)) or not is_active(pod) or is_overdue(pod, history.now):
-            return Violation("no running container", sorted(_find_running_containers(history, pod)), pod)
+            return Mismatch("no running container", sorted(_find_running_containers(history, pod)), pod)
     return True

@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.placement import fits_node, is_for_scheduler
-from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM, Finding, Violation, converged, each_of, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM, Check, Mismatch, converged, each_of, expect, on
 
 SOURCE = "concepts/scheduling-eviction/dynamic-resource-allocation/"
 CLAIMS = "resourceclaims"
@@ -70,7 +70,7 @@ def _find_claims(pod: Object, objects: Objects) -> Iterator[Object | None]:
 
 
 @on(CLAIMS, by=SCHEDULER, when=UPDATES, needs=CONFORM, source=SOURCE)
-def devices_are_allocated_once(write: Write, history: History) -> Finding:
+def devices_are_allocated_once(write: Write, history: History) -> Check:
     """A device is allocated to one request of one claim, unless it is shared. Otherwise two workloads use the same hardware."""
     devices = _list_exclusive(write.new)
     if not devices or _get_allocation(write.old):
@@ -78,27 +78,27 @@ def devices_are_allocated_once(write: Write, history: History) -> Finding:
     for device in devices:
         holders = [name(claim) for claim in history.objects.all(CLAIMS) for held in _list_exclusive(claim) if held == device]
         if len(holders) > 1:
-            return Violation(f"one allocation of the device {device}", f"those of {' and '.join(holders)}")
+            return Mismatch(f"one allocation of the device {device}", f"those of {' and '.join(holders)}")
     return True
 
 
 @on("pods", by=SCHEDULER, when=BINDS, reads=(CLAIMS, "nodes"), needs=CONFORM, source=SOURCE)
-def bound_pods_have_their_devices(write: Write, history: History) -> Finding:
+def bound_pods_have_their_devices(write: Write, history: History) -> Check:
     """A pod is bound only when each of its claims is reserved for it, with devices that its node reaches.
     Otherwise its kubelet cannot start it."""
     pod = write.value
     if not items(pod, "spec", "resourceClaims"):
         return None
-    findings = [
+    results = [
         each_of(_check_reservation(pod, claim, state) for claim in _find_claims(pod, state))
         for state in history.iter_recent_states(CLAIMS, "nodes")
     ]
-    return any(findings) or each_of(findings)
+    return any(results) or each_of(results)
 
 
-def _check_reservation(pod: Object, claim: Object | None, objects: Objects) -> Finding:
+def _check_reservation(pod: Object, claim: Object | None, objects: Objects) -> Check:
     if uid(pod) not in _list_consumers(claim):
-        return Violation(f"a claim that is reserved for {name(pod)}", "none", claim)
+        return Mismatch(f"a claim that is reserved for {name(pod)}", "none", claim)
     node = objects.get("nodes", node_of(pod), "")
     return expect(not node or _reaches(node, claim), "a node that reaches its devices", node_of(pod), claim)
 
@@ -108,35 +108,35 @@ def _reaches(node: Object, claim: Object | None) -> bool:
 
 
 @on(CLAIMS, by=(SCHEDULER, CONTROLLER), when=UPDATES, reads="pods", needs=CONFORM, source=SOURCE)
-def used_devices_stay_reserved(write: Write, history: History) -> Finding:
+def used_devices_stay_reserved(write: Write, history: History) -> Check:
     """A claim stays reserved for a pod that is on a node and has not ended. Otherwise another claim may get a device in use."""
     removed = [consumer for consumer in _list_consumers(write.old) if consumer not in _list_consumers(write.new)]
     for consumer in removed:
         pod = history.objects.get_by_uid("pods", consumer)
         if pod and node_of(pod) and not has_ended(pod):
-            return Violation(f"that it stays reserved for {name(pod)} on {node_of(pod)}", "no such reservation")
+            return Mismatch(f"that it stays reserved for {name(pod)} on {node_of(pod)}", "no such reservation")
     return True if removed else None
 
 
 @converged(CLAIMS, "pods", needs=CONFORM, source=SOURCE)
-def unused_devices_are_released(history: History) -> Finding:
+def unused_devices_are_released(history: History) -> Iterator[Check]:
     """No claim is reserved for a pod that has ended or is gone. Otherwise its devices are lost to all other pods."""
     claims = history.objects.all(CLAIMS)
     for claim in claims:
         for consumer in _list_consumers(claim):
             pod = history.objects.get_by_uid("pods", consumer)
             if not pod or has_ended(pod):
-                return Violation("reservations only for pods that may run", f"one for {name(pod) if pod else consumer}", claim)
-    return True if claims else None
+                yield Mismatch("reservations only for pods that may run", f"one for {name(pod) if pod else consumer}", claim)
+    yield True if claims else None
 
 
 @converged("pods", TEMPLATES, needs=CONFORM, source=SOURCE)
-def pods_get_their_device_claims(history: History) -> Finding:
+def pods_get_their_device_claims(history: History) -> Check:
     """A pod whose templates of claims all exist gets a claim from each. Otherwise it is never scheduled."""
     return each_of(_check_generated(pod, history.objects) for pod in history.objects.all("pods") if is_active(pod))
 
 
-def _check_generated(pod: Object, objects: Objects) -> Finding:
+def _check_generated(pod: Object, objects: Objects) -> Check:
     entries = [entry for entry in items(pod, "spec", "resourceClaims") if entry.get("resourceClaimTemplateName")]
     if not all(objects.get(TEMPLATES, entry["resourceClaimTemplateName"], namespace(pod)) for entry in entries):
         return None
@@ -145,25 +145,24 @@ def _check_generated(pod: Object, objects: Objects) -> Finding:
 
 
 @converged("pods", "nodes", CLAIMS, SLICES, "deviceclasses", needs=CONFORM, source=SOURCE)
-def pods_with_free_devices_are_bound(history: History) -> Finding:
+def pods_with_free_devices_are_bound(history: History) -> Iterator[Check]:
     """No pod whose claims ask for a number of devices, without selectors or constraints, is pending while a node passes all
     filters and has so many free. Otherwise it waits beside idle hardware."""
     objects = history.objects
-    finding: Finding = None
     for pod in objects.all("pods"):
         claims = [*_find_claims(pod, objects)]
         plain = [claim for claim in claims if claim and _is_plain(claim, objects)]
         if not claims or len(plain) < len(claims) or not (is_active(pod) and is_for_scheduler(pod, history)):
             continue
-        finding = True
+        yield True
         if node_of(pod):
             continue
         needed = sum(_count_requested(claim) for claim in plain if not _get_allocation(claim))
         for node in objects.all("nodes"):
             has_devices = all(_reaches(node, claim) for claim in plain) and needed <= _count_free(node, objects)
             if has_devices and fits_node(pod, node, objects):
-                return Violation(f"a node with its devices, such as {name(node)}", "none", pod)
-    return finding
+                yield Mismatch(f"a node with its devices, such as {name(node)}", "none", pod, related=[node])
+                break
 
 
 def _is_plain(claim: Object, objects: Objects) -> bool:

@@ -12,7 +12,7 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, labels, name
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import RESPONSE, SCRIPT, Finding, Outcome, Violation, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import RESPONSE, SCRIPT, Check, Mismatch, Outcome, expect, on
 
 GROUP = "example.com"
 WIDGETS = "widgets"
@@ -29,7 +29,7 @@ def shorten_size(size: int) -> int:
 
 
 @on_extension("configmaps", source="reference/access-authn-authz/extensible-admission-controllers/#reinvocation-policy")
-def mutations_are_applied(write: Write, _history: History) -> Finding:
+def mutations_are_applied(write: Write, _history: History) -> Check:
     """A stored object has the changes of all mutating webhooks and policies. Those that request to be invoked again have
     observed the changes of later ones. Otherwise the result depends on their order."""
     if write.new is None or name(write.new) in FAULTS:
@@ -39,7 +39,7 @@ def mutations_are_applied(write: Write, _history: History) -> Finding:
 
 
 @on_extension(WIDGETS)
-def objects_are_converted(write: Write, _history: History) -> Finding:
+def objects_are_converted(write: Write, _history: History) -> Check:
     """A custom object is stored in the storage version, with what its sender and a webhook have written in any version.
     Otherwise an old version can never be removed."""
     if write.new is None or "spec" not in write.body or write.request.path.endswith("/status"):
@@ -50,7 +50,7 @@ def objects_are_converted(write: Write, _history: History) -> Finding:
 
 
 @on_extension(RESPONSE, reads=WIDGETS)
-def objects_are_served_converted(outcome: Outcome, history: History) -> Finding:
+def objects_are_served_converted(outcome: Outcome, history: History) -> Check:
     """A response has each custom object in the version of the request, with the values that are stored.
     Otherwise a client misses the fields that it knows."""
     if outcome.code >= 400 or f"/{GROUP}/" not in outcome.request.path:
@@ -59,14 +59,14 @@ def objects_are_served_converted(outcome: Outcome, history: History) -> Finding:
     for value in outcome.body.get("items", [outcome.body]):
         wanted = {field: at(history.objects.get(WIDGETS, name(value)), "spec", "size")}
         if value["spec"] != wanted:
-            return Violation(f"the spec {wanted}", value["spec"], value)
+            return Mismatch(f"the spec {wanted}", value["spec"], value)
     return True
 
 
 @on_extension(
     "customresourcedefinitions", WIDGETS, source="tasks/extend-kubernetes/custom-resources/custom-resource-definitions/"
 )
-def definitions_outlive_their_objects(_write: Write, history: History) -> Finding:
+def definitions_outlive_their_objects(_write: Write, history: History) -> Check:
     """A definition is removed only after all its custom objects. Otherwise they stay in the store, out of reach."""
     left = [*map(name, history.objects.all(WIDGETS))]
     return expect(not left or history.objects.all("customresourcedefinitions"), "no widgets without a definition", left)

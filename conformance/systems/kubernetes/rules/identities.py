@@ -53,8 +53,8 @@ from kubeproof.conformance.systems.kubernetes.rules.replicas import (
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CONFORM,
     SCRIPT,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     any_of,
     converged,
     each_of,
@@ -142,17 +142,17 @@ def _list_claim_names(stateful_set: Object, pod: Object) -> list[str]:
 
 
 @on_ordinal(reads="statefulsets")
-def ordinals_start_in_order(write: Write, history: History) -> Finding:
+def ordinals_start_in_order(write: Write, history: History) -> Check:
     """A StatefulSet creates only pods of its ordinals, and unless it is Parallel, after their predecessors are available.
     Otherwise a member starts before those that it must join."""
     owner = controller(write.value)
     ordinal = _parse_ordinal(write.value)
     now = history.now + history.skew_s
 
-    def check(stateful_set: Object) -> Finding:
+    def check(stateful_set: Object) -> Check:
         wanted = _get_desired_ordinals(stateful_set)
         if ordinal not in wanted:
-            return Violation(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, stateful_set)
+            return Mismatch(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, stateful_set)
         if ordinal == wanted.start or not _is_ordered(stateful_set):
             return True
         available = {
@@ -169,7 +169,7 @@ def ordinals_start_in_order(write: Write, history: History) -> Finding:
 
 
 @on_ordinal(when=DELETES)
-def ordinals_end_in_order(write: Write, history: History) -> Finding:
+def ordinals_end_in_order(write: Write, history: History) -> Check:
     """A StatefulSet deletes a running pod only to scale down or to update it: from the highest ordinal down to the partition,
     and no more at a time than it may have unavailable. Otherwise its members lose their quorum."""
     owner = controller(write.value)
@@ -178,7 +178,7 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
         return None
     deleted = find_own_deletions(write, history)
 
-    def check(stateful_set: Object, cache: list[Object]) -> Finding:
+    def check(stateful_set: Object, cache: list[Object]) -> Check:
         # A state from before the controller's own deletions justifies nothing.
         pods = {_parse_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
         wanted = _get_desired_ordinals(stateful_set)
@@ -198,17 +198,17 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
     )
 
 
-def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Finding:
+def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Check:
     """Expect that a pod is the next one of a StatefulSet's rolling update."""
     ordinal = _parse_ordinal(pod)
     wanted = _get_desired_ordinals(stateful_set)
     latest = _find_latest_revisions(stateful_set, history)
     if not has_rolling_strategy(stateful_set):
-        return Violation("no update with the strategy OnDelete", "one", stateful_set)
+        return Mismatch("no update with the strategy OnDelete", "one", stateful_set)
     if ordinal not in _get_updatable_ordinals(stateful_set):
-        return Violation(f"an update from the ordinal {_get_updatable_ordinals(stateful_set).start} on", ordinal, stateful_set)
+        return Mismatch(f"an update from the ordinal {_get_updatable_ordinals(stateful_set).start} on", ordinal, stateful_set)
     if get_revision(pod) in latest:
-        return Violation("a pod of an old revision", get_revision(pod), stateful_set)
+        return Mismatch("a pod of an old revision", get_revision(pod), stateful_set)
     limit = _get_rolling_update(stateful_set).get("maxUnavailable")
     higher = range(ordinal + 1, wanted.stop)
     # Without `rollingUpdate`, a server has no place for the default limit, which its controller may still apply.
@@ -225,7 +225,7 @@ def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: se
 
 
 @on_ordinal(reads=("statefulsets", REVISIONS, CLAIMS), source=PAGE + "#pod-identity")
-def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
+def ordinals_keep_their_identity(write: Write, history: History) -> Check:
     """The pod of an ordinal has a host name of its own, and claims of its own that last. It has the present template, or below
     the partition that of the current revision. Otherwise a member returns as another, or without its data."""
     pod = write.value
@@ -236,11 +236,11 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
         is_owned_by_pod = any((owner["kind"], owner["name"]) == ("Pod", name(pod)) for owner in owners(claim))
         return not is_deleted(claim) and not (is_owned_by_pod and _deletes_claims(stateful_set, "whenScaled"))
 
-    def check(stateful_set: Object) -> Finding:
+    def check(stateful_set: Object) -> Check:
         for claim in _list_claim_names(stateful_set, pod):
             cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.iter_recent_states(CLAIMS))
             if claim not in list_claim_names(pod) or not any(lasts(version, stateful_set) for version in cached):
-                return Violation(f"the claim {claim} to exist, to last and to be used", f"a pod with {list_claim_names(pod)}")
+                return Mismatch(f"the claim {claim} to exist, to last and to be used", f"a pod with {list_claim_names(pod)}")
         allowed = _find_latest_revisions(stateful_set, history)
         current = at(stateful_set, "status", "currentRevision")
         if current in revisions and _parse_ordinal(pod) not in _get_updatable_ordinals(stateful_set):
@@ -252,13 +252,13 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
         )
 
     if pod["spec"].get("hostname") != name(pod):
-        return Violation(f"the hostname {name(pod)}", pod["spec"].get("hostname"))
+        return Mismatch(f"the hostname {name(pod)}", pod["spec"].get("hostname"))
     versions = reversed(history.list_cached_versions("statefulsets", controller(pod)))
     return any_of(check(stateful_set) for stateful_set in versions if _parse_ordinal(pod) in _get_desired_ordinals(stateful_set))
 
 
 @on("statefulsets", by=STATEFUL_SET_CONTROLLER, when=UPDATES, reads=("pods", REVISIONS), source=PAGE + "#rolling-updates")
-def revisions_become_current_at_the_end(write: Write, history: History) -> Finding:
+def revisions_become_current_at_the_end(write: Write, history: History) -> Check:
     """A revision becomes the current one of a StatefulSet only when as many pods as replicas have it, and are ready. Otherwise
     an update is reported as complete too early."""
     owner = uid(write.value)
@@ -277,7 +277,7 @@ def revisions_become_current_at_the_end(write: Write, history: History) -> Findi
 
 
 @on_ordinal(needs=SCRIPT, source=PAGE + "#partitions")
-def partitions_keep_their_template(write: Write, history: History) -> Finding:
+def partitions_keep_their_template(write: Write, history: History) -> Check:
     """A pod below the partition of a StatefulSet comes back with the images that it had, if that partition has never been
     lower. Otherwise a canary update reaches all members."""
     pod = write.value
@@ -290,7 +290,7 @@ def partitions_keep_their_template(write: Write, history: History) -> Finding:
 
 
 @on(CLAIMS, by=STATEFUL_SET_CONTROLLER, when=UPDATES, reads=("statefulsets", "pods"), source=RETENTION)
-def claims_are_retained(write: Write, history: History) -> Finding:
+def claims_are_retained(write: Write, history: History) -> Check:
     """A StatefulSet gives a claim an owner, with which it is deleted, only as its retention policy says. Other owners stay.
     Otherwise data is lost."""
     old, new = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
@@ -299,9 +299,9 @@ def claims_are_retained(write: Write, history: History) -> Finding:
         for owner_uid in old
         if owner_uid not in new and old[owner_uid]["kind"] not in ("Pod", "StatefulSet")
     ]:
-        return Violation("its other owners to stay", f"none named {lost[0]}")
+        return Mismatch("its other owners to stay", f"none named {lost[0]}")
 
-    def check(owner: Object) -> Finding:
+    def check(owner: Object) -> Check:
         if owner["kind"] != "Pod":
             versions = history.list_cached_versions("statefulsets", owner["uid"])
             return any_of(
@@ -331,11 +331,11 @@ def _find_settled_sets(history: History) -> list[tuple[Object, list[Object]]]:
 
 
 @converged("statefulsets", "pods", REVISIONS, CLAIMS, QUOTAS, source=ORDER)
-def ordinals_are_complete(history: History) -> Finding:
+def ordinals_are_complete(history: History) -> Check:
     """A StatefulSet that waits for no pod, claim or quota has a pod for each ordinal and no other, has updated them down to the
     partition, and its status says so. Otherwise a lost member is never replaced, or an update is stuck without a cause."""
 
-    def check(stateful_set: Object, pods: list[Object]) -> Finding:
+    def check(stateful_set: Object, pods: list[Object]) -> Check:
         ordinals = sorted(map(_parse_ordinal, pods))
         wanted = [*_get_desired_ordinals(stateful_set)]
         latest = _find_latest_revisions(stateful_set, history)
@@ -346,7 +346,7 @@ def ordinals_are_complete(history: History) -> Finding:
             missing = [f"{name(stateful_set)}-{ordinal}" for ordinal in wanted if ordinal not in ordinals]
             is_waiting |= any(history.objects.get("pods", pod_name, namespace(stateful_set)) for pod_name in missing)
             is_waiting |= bool(missing) and may_reject_pod(history.get_headroom(stateful_set), stateful_set)
-            return None if is_waiting else Violation(f"the ordinals {wanted}", ordinals, stateful_set)
+            return None if is_waiting else Mismatch(f"the ordinals {wanted}", ordinals, stateful_set, code="ordinals")
         old = [
             name(pod)
             for pod in pods
@@ -354,17 +354,21 @@ def ordinals_are_complete(history: History) -> Finding:
             and _parse_ordinal(pod) in _get_updatable_ordinals(stateful_set)
             and get_revision(pod) not in latest
         ]
-        return Violation("no pod of an old revision", ", ".join(old), stateful_set) if old else check_status(stateful_set)
+        return (
+            Mismatch("no pod of an old revision", ", ".join(old), stateful_set, code="old-revision")
+            if old
+            else check_status(stateful_set)
+        )
 
     return each_of(check(stateful_set, pods) for stateful_set, pods in _find_settled_sets(history))
 
 
 @converged("statefulsets", "pods", CLAIMS, QUOTAS, needs=CONFORM, source=PAGE + "#stable-storage")
-def broken_ordinals_are_repaired(history: History) -> Finding:
+def broken_ordinals_are_repaired(history: History) -> Check:
     """A StatefulSet replaces its first unavailable pod if that has ended, and creates the claim that the scheduler misses for
     it. Otherwise that member never returns."""
 
-    def check(stateful_set: Object, pods: list[Object]) -> Finding:
+    def check(stateful_set: Object, pods: list[Object]) -> Check:
         by_ordinal = {_parse_ordinal(pod): pod for pod in pods}
         wanted = map(by_ordinal.get, _get_desired_ordinals(stateful_set))
         now = find_latest_recount(stateful_set, history)
@@ -372,24 +376,26 @@ def broken_ordinals_are_repaired(history: History) -> Finding:
         if first is None or is_deleted(first):
             return True
         if has_ended(first):
-            return Violation("no pod that has ended", name(first), stateful_set)
+            return Mismatch("no pod that has ended", name(first), stateful_set, code="ended-pod", related=[first])
         for claim in _list_claim_names(stateful_set, first):
             # The removal of a claim starts no sync, but this report of the scheduler does.
             is_reported = f'"{claim}" not found' in condition(first, "PodScheduled").get("message", "")
             is_rejected = may_reject_claims(history.get_headroom(first), stateful_set["spec"]["volumeClaimTemplates"])
             if is_reported and not (history.objects.get(CLAIMS, claim, namespace(first)) or is_rejected):
-                return Violation(f"the claim {claim} of its pending pod", "none", stateful_set)
+                return Mismatch(
+                    f"the claim {claim} of its pending pod", "none", stateful_set, code="missing-claim", related=[first]
+                )
         return True
 
     return each_of(check(*pair) for pair in list_workloads(history, "statefulsets"))
 
 
 @converged("statefulsets", "pods", CLAIMS, source=RETENTION)
-def claims_follow_the_policy(history: History) -> Finding:
+def claims_follow_the_policy(history: History) -> Check:
     """When all pods of a StatefulSet are available, their claims go with no pod, and with the StatefulSet only by policy.
     Otherwise data is lost, or volumes leak."""
 
-    def check(stateful_set: Object, pod: Object, claim: Object | None) -> Finding:
+    def check(stateful_set: Object, pod: Object, claim: Object | None) -> Check:
         own = uid(stateful_set), uid(pod)
         # A claim that an earlier object of the same name owns is the garbage collector's business. One that has another
         # controller is that controller's.
@@ -423,21 +429,21 @@ def claims_follow_the_policy(history: History) -> Finding:
     reads=("pods", "statefulsets", "daemonsets"),
     source=PAGE,
 )
-def used_revisions_stay(write: Write, history: History) -> Finding:
+def used_revisions_stay(write: Write, history: History) -> Check:
     """A StatefulSet or a DaemonSet deletes no revision that one of its pods has or that is its current one, and keeps as many
     old ones as revisionHistoryLimit says. Otherwise a pod cannot come back with its template, or a rollback is impossible."""
     owner = controller(write.value)
     revision = get_revision(write.value) or name(write.value)
     versions = history.list_cached_versions(WORKLOADS[write.actor], owner)
     if {at(workload, "status", "currentRevision") for workload in versions} == {revision}:
-        return Violation("an unused revision", "the current one")
+        return Mismatch("an unused revision", "the current one")
     deleted = {uid(write.value), *find_own_deletions(write, history)}
     kept = {
         uid(other): other["data"] for other in history.list_controlled_versions(REVISIONS, owner) if uid(other) not in deleted
     }
     least = min((workload["spec"].get("revisionHistoryLimit", 10) for workload in versions), default=-1)
     if len(kept) <= least and write.value["data"] not in kept.values():
-        return Violation(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
+        return Mismatch(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
     caches = history.iter_recent_controlled("pods", owner)
     users = ([name(pod) for pod in pods if get_revision(pod) == revision and not has_ended(pod)] for pods in caches)
     return any_of(expect(not names, "an unused revision", f"that of {', '.join(names)}") for names in users)
@@ -493,7 +499,7 @@ def _find_twins(pod: Object, pods: list[Object]) -> list[Object]:
 
 
 @on_daemon(when=CREATES, monotone="pods")
-def one_daemon_per_node(write: Write, history: History) -> Finding:
+def one_daemon_per_node(write: Write, history: History) -> Check:
     """A DaemonSet creates a pod for a node that suits it and has none, not even one that terminates. With maxSurge, so many
     nodes may have a new pod with an available old one. Otherwise two agents contend for one node."""
     pod = write.value
@@ -503,9 +509,9 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
     if twins and not knows_additions(write, history):
         return None
 
-    def check(daemon_set: Object, state: Objects) -> Finding:
+    def check(daemon_set: Object, state: Objects) -> Check:
         if not _is_eligible(state.get("nodes", get_target_node(pod), ""), daemon_set):
-            return Violation("a node that it selects and tolerates", get_target_node(pod), daemon_set)
+            return Mismatch("a node that it selects and tolerates", get_target_node(pod), daemon_set)
         rivals = [
             other
             for other in twins
@@ -539,7 +545,7 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
 
 
 @on_daemon(when=DELETES)
-def daemons_stay_available(write: Write, history: History) -> Finding:
+def daemons_stay_available(write: Write, history: History) -> Check:
     """A DaemonSet deletes an available pod only if its node no longer suits it or has another, or to update it within
     maxUnavailable. Otherwise too many nodes lack their agent."""
     pod = write.value
@@ -547,7 +553,7 @@ def daemons_stay_available(write: Write, history: History) -> Finding:
     others = find_remaining_pods(write, history)
     cached = [version for version in history.list_cached_versions("pods", uid(pod)) if version is not write.new]
 
-    def check(daemon_set: Object, state: Objects) -> Finding:
+    def check(daemon_set: Object, state: Objects) -> Check:
         was_always_available = all(is_available(version, daemon_set, history.now - history.skew_s) for version in cached)
         if has_ended(pod) or not was_always_available or not _may_stay(pod, daemon_set, state):
             return True
@@ -559,7 +565,7 @@ def daemons_stay_available(write: Write, history: History) -> Finding:
         ):
             return True
         if not has_rolling_strategy(daemon_set) or get_revision(pod) in latest:
-            return Violation("a rolling update of an old pod", f"an available pod of {get_revision(pod)}", daemon_set)
+            return Mismatch("a rolling update of an old pod", f"an available pod of {get_revision(pod)}", daemon_set)
         nodes = _find_eligible_nodes(state, daemon_set)
         missing = len(nodes - served) if get_target_node(pod) in nodes else len(nodes) - len(served)
         most = resolve_pod_limit(_get_rolling_update(daemon_set).get("maxUnavailable", 1), len(nodes), rounds_up=True)
@@ -575,7 +581,7 @@ def _are_alike(pod: Object, other: Object, latest: set[str]) -> bool:
 
 
 @on_daemon(when=DELETES)
-def new_daemons_stay(write: Write, history: History) -> Finding:
+def new_daemons_stay(write: Write, history: History) -> Check:
     """A DaemonSet deletes a pod of its present template, ready or not, only if that has ended, is one too many, or its node no
     longer suits it. Otherwise an agent that is slow to start never does."""
     pod = write.value
@@ -584,7 +590,7 @@ def new_daemons_stay(write: Write, history: History) -> Finding:
         return None
     twins = _find_twins(pod, find_remaining_pods(write, history))
 
-    def check(daemon_set: Object) -> Finding:
+    def check(daemon_set: Object) -> Check:
         latest = _find_latest_revisions(daemon_set, history)
         if get_revision(pod) not in latest or any(not _has_surge(daemon_set) or _are_alike(pod, twin, latest) for twin in twins):
             return True
@@ -595,11 +601,11 @@ def new_daemons_stay(write: Write, history: History) -> Finding:
 
 
 @converged("daemonsets", "nodes", "pods", QUOTAS, source=DAEMON_PAGE + "#how-daemon-pods-are-scheduled")
-def suited_nodes_have_daemons(history: History) -> Finding:
+def suited_nodes_have_daemons(history: History) -> Check:
     """Each node that suits a DaemonSet has one of its pods, unless a quota has run out. Otherwise it lacks its network,
     storage or monitoring."""
 
-    def check(daemon_set: Object) -> Finding:
+    def check(daemon_set: Object) -> Check:
         missing = _find_eligible_nodes(history.objects, daemon_set) - {
             *map(get_target_node, history.objects.list_controlled("pods", uid(daemon_set)))
         }
@@ -611,41 +617,41 @@ def suited_nodes_have_daemons(history: History) -> Finding:
 
 
 @converged("daemonsets", "nodes", "pods", source=DAEMON_PAGE + "#updating-a-daemonset")
-def daemons_are_where_they_belong(history: History) -> Finding:
+def daemons_are_where_they_belong(history: History) -> Check:
     """No node has a pod of a DaemonSet that does not select it or does not tolerate its NoExecute taints, nor two except in a
     surge. Otherwise an agent runs where it was withdrawn."""
 
-    def check(daemon_set: Object) -> Finding:
+    def check(daemon_set: Object) -> Check:
         pods = [*filter(is_active, history.objects.list_controlled("pods", uid(daemon_set)))]
         # The controller looks only at nodes that exist. Pods that are bound to others wait for the pod garbage collector.
         pods = [pod for pod in pods if not node_of(pod) or history.objects.get("nodes", node_of(pod), "")]
         if misplaced := [name(pod) for pod in pods if not _may_stay(pod, daemon_set, history.objects)]:
-            return Violation("pods only on nodes that suit it", ", ".join(misplaced), daemon_set)
+            return Mismatch("pods only on nodes that suit it", ", ".join(misplaced), daemon_set, code="misplaced")
         # A node has one slot, or with maxSurge one for each revision.
         slots = {(get_target_node(pod), _has_surge(daemon_set) and get_revision(pod)) for pod in pods}
-        return expect(len(slots) == len(pods), f"{len(slots)} pods", len(pods), daemon_set)
+        return expect(len(slots) == len(pods), f"{len(slots)} pods", len(pods), daemon_set, code="surplus")
 
     return each_of(check(daemon_set) for daemon_set in history.objects.all("daemonsets") if not is_deleted(daemon_set))
 
 
 @converged("daemonsets", "nodes", "pods", REVISIONS, QUOTAS, needs=CONFORM, source=DAEMON_PAGE + "#updating-a-daemonset")
-def daemons_are_replaced(history: History) -> Finding:
+def daemons_are_replaced(history: History) -> Check:
     """A DaemonSet replaces a pod that has succeeded. Its rolling update goes on while each suited node has an available pod.
     Otherwise a node keeps an agent that is dead or old."""
     objects = history.objects
 
-    def check(daemon_set: Object, pods: list[Object]) -> Finding:
+    def check(daemon_set: Object, pods: list[Object]) -> Check:
         nodes = _find_eligible_nodes(objects, daemon_set)
         for pod in pods:
             # A pod that has failed waits for a backoff, of up to 15 minutes.
             if at(pod, "status", "phase") == "Succeeded" and not is_deleted(pod) and node_of(pod) in nodes:
-                return Violation("no pod that has succeeded", name(pod), daemon_set)
+                return Mismatch("no pod that has succeeded", name(pod), daemon_set, code="ended-pod", related=[pod])
         is_waiting = not all(is_available(pod, daemon_set, find_latest_recount(daemon_set, history)) for pod in pods)
         is_waiting |= {*map(node_of, pods)} != nodes or may_reject_pod(history.get_headroom(daemon_set), daemon_set)
         if is_waiting or not has_rolling_strategy(daemon_set):
             return True
         latest = _find_latest_revisions(daemon_set, history)
         old = [name(pod) for pod in pods if get_revision(pod) not in latest]
-        return expect(not old, "no pod of an old revision", ", ".join(old), daemon_set)
+        return expect(not old, "no pod of an old revision", ", ".join(old), daemon_set, code="old-revision")
 
     return each_of(check(*pair) for pair in list_workloads(history, "daemonsets"))

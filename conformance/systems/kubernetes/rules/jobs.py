@@ -12,7 +12,7 @@ least and the most progress justifies the write.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from math import inf
 
@@ -38,8 +38,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DEL
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CONFORM,
     SCRIPT,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     converged,
     each_of,
     expect,
@@ -206,7 +206,7 @@ def _compute_most_progress(history: History, job: Object, without: Object | None
     return _Progress(job, [pod for pod in pods if TRACKING not in finalizers(pod) or _is_still_tracked(history, pod)])
 
 
-def _check_start(write: Write, history: History, check: Callable[[Object, list[Object]], Finding]) -> Finding:
+def _check_start(write: Write, history: History, check: Callable[[Object, list[Object]], Check]) -> Check:
     """Check a new pod against each version of its Job that the controller may have had, with the pods that it knows."""
     owner = controller(write.value)
     versions = history.list_cached_versions("jobs", owner)
@@ -226,30 +226,30 @@ def _check_start(write: Write, history: History, check: Callable[[Object, list[O
     unknown = {
         uid(other.value) for other in arrivals if not (other.creates and other.actor == JOB_CONTROLLER and other.is_acknowledged)
     }
-    findings = [check(job, [pod for pod in pods if uid(pod) not in unknown - {uid(write.value)}]) for job in versions]
-    return any(findings) or findings[-1]
+    results = [check(job, [pod for pod in pods if uid(pod) not in unknown - {uid(write.value)}]) for job in versions]
+    return any(results) or results[-1]
 
 
 @on_start(source=PAGE + "#controlling-parallelism")
-def parallelism_is_kept(write: Write, history: History) -> Finding:
+def parallelism_is_kept(write: Write, history: History) -> Check:
     """A Job that is not suspended runs at most `parallelism` pods. With the policy Failed, terminating pods count, too.
     Otherwise it takes more capacity than it was given."""
 
-    def check(job: Object, pods: list[Object]) -> Finding:
+    def check(job: Object, pods: list[Object]) -> Check:
         running = sum(_occupies_slot(job, pod) for pod in pods)
         most = job["spec"].get("parallelism", 1)
         if job["spec"].get("suspend"):
-            return Violation("no new pod while it is suspended", name(write.value), job)
+            return Mismatch("no new pod while it is suspended", name(write.value), job)
         return expect(running <= most, f"at most {most} running pods", running, job)
 
     return _check_start(write, history, check)
 
 
 @on_start(source=PAGE + "#completion-mode")
-def completions_not_exceeded(write: Write, history: History) -> Finding:
+def completions_not_exceeded(write: Write, history: History) -> Check:
     """A Job starts no pod for a completion or an index that another pod works on or has done. Otherwise work is done twice."""
 
-    def check(job: Object, pods: list[Object]) -> Finding:
+    def check(job: Object, pods: list[Object]) -> Check:
         completions = job["spec"].get("completions")
         if completions is None:
             return expect(
@@ -268,11 +268,11 @@ def completions_not_exceeded(write: Write, history: History) -> Finding:
 
 
 @on_start(source=PAGE + "#pod-backoff-failure-policy")
-def backoff_limit_is_kept(write: Write, history: History) -> Finding:
+def backoff_limit_is_kept(write: Write, history: History) -> Check:
     """A Job starts no pod after more failures than backoffLimit, or than backoffLimitPerIndex of the same index. Otherwise
     hopeless work is repeated."""
 
-    def check(job: Object, _pods: list[Object]) -> Finding:
+    def check(job: Object, _pods: list[Object]) -> Check:
         failed = _compute_least_progress(history, job).failed
         limit = job["spec"].get("backoffLimit", inf)
         if failed <= limit:
@@ -284,14 +284,14 @@ def backoff_limit_is_kept(write: Write, history: History) -> Finding:
 
 
 @on_start(source=PAGE + "#job-termination-and-cleanup")
-def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
+def decided_jobs_start_nothing(write: Write, history: History) -> Check:
     """A Job starts no pod when its limits, its deadline or its policies have decided its end, or that of the pod's index.
     Otherwise these limit nothing."""
 
-    def check(job: Object, _pods: list[Object]) -> Finding:
+    def check(job: Object, _pods: list[Object]) -> Check:
         progress = _compute_least_progress(history, job)
         if ends := _find_decided_conditions(job) or progress.find_ends(history.now - history.skew_s):
-            return Violation(f"the condition {min(ends)} with {progress}", "a new pod", job)
+            return Mismatch(f"the condition {min(ends)} with {progress}", "a new pod", job)
         return expect(
             not progress.lost & _get_index_bit(write.value), "no pod for a failed index", _read_number(write.value, INDEX), job
         )
@@ -300,7 +300,7 @@ def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
 
 
 @on_status(source=PAGE + "#job-tracking-with-finalizers", monotone="pods")
-def jobs_end_as_counted(write: Write, history: History) -> Finding:
+def jobs_end_as_counted(write: Write, history: History) -> Check:
     """A Job counts only pods that have ended, each once, and finishes when no pod is active. Otherwise it ends with work
     undone."""
     old = write.old
@@ -309,7 +309,7 @@ def jobs_end_as_counted(write: Write, history: History) -> Finding:
         observed = {uid(pod) for pod in history.oldest.list_unsettled_pods(uid(job))}
         active = [name(pod) for pod in history.objects.list_unsettled_pods(uid(job)) if is_active(pod) and uid(pod) in observed]
         if active:
-            return Violation("no active pod at its end", ", ".join(active))
+            return Mismatch("no active pod at its end", ", ".join(active))
     elif all(_count(job, end) == _count(old, end) for end in ("succeeded", "failed")):
         return None
     done = _parse_indexes(at(job, "status", "completedIndexes"))
@@ -321,12 +321,12 @@ def jobs_end_as_counted(write: Write, history: History) -> Finding:
         ended = sum(is_deleted(pod) or at(pod, "status", "phase") == end.title() for pod in pods)
         total = done.bit_count() if end == "succeeded" and _is_indexed(job) else _count(old, end) + ended
         if _count(job, end) != total:
-            return Violation(f"{total} {end} pods", _count(job, end))
+            return Mismatch(f"{total} {end} pods", _count(job, end))
     return True
 
 
 @on_status(source=PAGE + "#terminal-job-conditions")
-def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
+def jobs_end_for_a_reason(write: Write, history: History) -> Check:
     """A Job fails or succeeds only as its limits, its deadline and its policies say. Otherwise its result is wrong."""
     new = _find_decided_conditions(write.new) - _find_decided_conditions(write.old)
     if not new:
@@ -336,7 +336,7 @@ def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
 
 
 @on("pods", by=JOB_CONTROLLER, when=DELETES, reads="jobs", source=PAGE + "#suspending-a-job")
-def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
+def running_pods_of_jobs_stay(write: Write, history: History) -> Check:
     """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod.
     Otherwise work is lost, or the deletion counts as a failure."""
     owner = controller(write.value)
@@ -362,7 +362,7 @@ def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
         is_surplus = len(remaining) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
         if (is_untracked and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
             return True
-    return Violation("a reason to delete a pod", f"{len(remaining)} other active, {progress}", versions[-1])
+    return Mismatch("a reason to delete a pod", f"{len(remaining)} other active, {progress}", versions[-1])
 
 
 def _list_managed_jobs(history: History) -> list[tuple[Object, list[Object]]]:
@@ -385,12 +385,12 @@ def _may_back_off(job: Object, pods: list[Object], now: float) -> bool:
 
 
 @converged("jobs", "pods", "resourcequotas", source=PAGE + "#parallel-jobs")
-def jobs_make_progress(history: History) -> Finding:
+def jobs_make_progress(history: History) -> Check:
     """A Job runs as many pods as its parallelism and its remaining work allow, unless it backs off or lacks quota. It runs none
     while it is suspended, and finishes once its end is decided and its pods have ended. Otherwise it is stuck."""
     now = history.now - history.skew_s
 
-    def check(job: Object, pods: list[Object]) -> Finding:
+    def check(job: Object, pods: list[Object]) -> Check:
         spec = job["spec"]
         progress = _Progress(job, pods)
         active = sum(map(is_active, pods))
@@ -398,25 +398,26 @@ def jobs_make_progress(history: History) -> Finding:
         if ends == {"Complete"} and "completions" not in spec and active:
             return None  # The other workers of a queue end by themselves.
         if ends and not progress.running:
-            return Violation(f"the condition {min(ends)} with {progress}", "none", job)
+            return Mismatch(f"the condition {min(ends)} with {progress}", "none", job, code="condition")
         if ends or spec.get("suspend"):
-            return expect(not active, "no active pod", active, job)
+            return expect(not active, "no active pod", active, job, code="surplus")
         remaining = spec.get("completions", inf) - progress.succeeded - progress.lost.bit_count()
         wanted = min(spec.get("parallelism", 1), remaining)
         is_short = sum(_occupies_slot(job, pod) for pod in pods) < wanted
         if is_short and (_may_back_off(job, pods, now) or may_reject_pod(history.get_headroom(job), job)):
             return None
-        return expect(not is_short and active <= wanted, f"{wanted} active pods with {progress}", active, job)
+        code = "missing" if is_short else "surplus"
+        return expect(not is_short and active <= wanted, f"{wanted} active pods with {progress}", active, job, code=code)
 
     return each_of(_is_finished(job) or check(job, pods) for job, pods in _list_managed_jobs(history))
 
 
 @converged("jobs", "pods", source=PAGE + "#job-tracking-with-finalizers")
-def jobs_report_their_pods(history: History) -> Finding:
+def jobs_report_their_pods(history: History) -> Iterator[Check]:
     """The status of an unfinished Job counts its active, ready and terminating pods. A pod that has ended, or has no Job, loses
     the tracking finalizer. Otherwise queues and users act on wrong numbers, and the pod cannot be deleted."""
 
-    def check(job: Object, pods: list[Object]) -> Finding:
+    def check(job: Object, pods: list[Object]) -> Check:
         held = [pod for pod in pods if has_ended(pod) and TRACKING in finalizers(pod)]
         if _is_finished(job):
             held = [*filter(is_deleted, held)]  # A former leader may have created the others after the end.
@@ -424,7 +425,8 @@ def jobs_report_their_pods(history: History) -> Finding:
             # A failed pod has the count of its index's failures, and stays until it is replaced.
             held = [pod for pod in held if _classify_pod(job, pod) == "Succeeded"]
         if held:
-            return Violation("no tracking finalizer on a pod that has ended", f"one on {name(held[0])}", job)
+            expected = "no tracking finalizer on a pod that has ended"
+            return each_of(Mismatch(expected, f"one on {name(pod)}", job, code="finalizer", related=[pod]) for pod in held)
         if _is_finished(job):
             return True
         status = {"active": 0, **job.get("status", {})}
@@ -435,18 +437,20 @@ def jobs_report_their_pods(history: History) -> Finding:
         }
         # Older releases do not report all three.
         return each_of(
-            expect(status[key] == counts[key], f"status.{key} {counts[key]}", status[key], job) for key in counts if key in status
+            expect(status[key] == counts[key], f"status.{key} {counts[key]}", status[key], job, code=key)
+            for key in counts
+            if key in status
         )
 
     for pod in history.objects.all("pods"):
         has_lost_job = is_deleted(pod) and history.objects.get_by_uid("jobs", controller(pod)) is None
         if TRACKING in finalizers(pod) and (has_lost_job or not controller(pod)):
-            return Violation("no tracking finalizer without a Job", "one", pod)
-    return each_of(check(job, pods) for job, pods in _list_managed_jobs(history))
+            yield Mismatch("no tracking finalizer without a Job", "one", pod, code="finalizer-without-job")
+    yield each_of(check(job, pods) for job, pods in _list_managed_jobs(history))
 
 
 @converged("jobs", "pods", needs=SCRIPT, source=PAGE + "#job-tracking-with-finalizers")
-def jobs_count_each_pod_once(history: History) -> Finding:
+def jobs_count_each_pod_once(history: History) -> Check:
     """A Job has counted each success once. Until its limits decide its end it has counted each failure once, and afterwards it
     runs nothing. Otherwise work is repeated, or its limits are void."""
     writes = [write for write in history.writes if write.kind == "pods" and (write.creates or TRACKING in finalizers(write.old))]
@@ -458,17 +462,17 @@ def jobs_count_each_pod_once(history: History) -> Finding:
         pods = history.objects.list_unsettled_pods(uid(job))
         progress = _Progress(job, pods)
         if _count(job, "succeeded") != succeeded or (progress.failed != failed and not _find_decided_conditions(job)):
-            return Violation(f"{succeeded} succeeded and {failed} failed pods", progress, job)
+            return Mismatch(f"{succeeded} succeeded and {failed} failed pods", progress, job)
         if "Failed" in progress.find_ends(history.now) and not _find_decided_conditions(job):
-            return Violation(f"its failure with {progress}", "no condition", job)
+            return Mismatch(f"its failure with {progress}", "no condition", job)
         running = [name(pod) for pod in pods if (not has_ended(pod) if _is_finished(job) else is_active(pod))]
         if running and _find_decided_conditions(job):
-            return Violation("no running pod", ", ".join(running), job)
+            return Mismatch("no running pod", ", ".join(running), job)
     return True
 
 
 @converged("jobs", "pods", needs=SCRIPT, source=PAGE + "#terminal-job-conditions")
-def jobs_end(history: History) -> Finding:
+def jobs_end(history: History) -> Check:
     """Each Job of a script has finished, and has removed its finalizer from all pods. Otherwise these cannot be deleted."""
     left = [name(job) for job in history.objects.all("jobs") if not _is_finished(job)]
     left += [name(pod) for pod in history.objects.all("pods") if finalizers(pod)]
@@ -476,11 +480,11 @@ def jobs_end(history: History) -> Finding:
 
 
 @on("jobs", by="ttl-after-finished-controller", when=DELETES, source="concepts/workloads/controllers/ttlafterfinished/")
-def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
+def jobs_stay_until_they_expire(write: Write, history: History) -> Check:
     """A Job is deleted no earlier than ttlSecondsAfterFinished after its end. Otherwise its result and its logs are lost."""
     end = next((condition(write.old, end)["lastTransitionTime"] for end in INTERIM_CONDITIONS if has(write.old, end)), None)
     if end is None:
-        return Violation("a finished Job", "one that runs")
+        return Mismatch("a finished Job", "one that runs")
     age_s = history.now - parse_epoch_seconds(end)
     jobs = (state.get_by_uid("jobs", uid(write.value)) for state in history.iter_fresh_states("jobs"))
     has_expired = any(job and job["spec"].get("ttlSecondsAfterFinished", inf) <= age_s + history.skew_s for job in jobs)
@@ -489,10 +493,10 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
 
 
 @converged("jobs", needs=CONFORM, source="concepts/workloads/controllers/ttlafterfinished/")
-def expired_jobs_are_deleted(history: History) -> Finding:
+def expired_jobs_are_deleted(history: History) -> Check:
     """A Job is deleted once ttlSecondsAfterFinished have passed since its end. Otherwise Jobs and their pods pile up."""
 
-    def check(job: Object, end: str) -> Finding:
+    def check(job: Object, end: str) -> Check:
         age_s = history.now - parse_epoch_seconds(condition(job, end)["lastTransitionTime"])
         lifetime_s = job["spec"].get("ttlSecondsAfterFinished", inf)
         return expect(is_deleted(job) or age_s <= lifetime_s + TIMER_S, f"its deletion {lifetime_s} s after its end", "none", job)
@@ -510,14 +514,14 @@ def _get_last_schedule_time(cron_job: Object) -> float:
     return parse_epoch_seconds(at(cron_job, "status", "lastScheduleTime") or cron_job["metadata"]["creationTimestamp"])
 
 
-def _check_schedule(job: Object, due: float, cron_job: Object, history: History) -> Finding:
+def _check_schedule(job: Object, due: float, cron_job: Object, history: History) -> Check:
     spec = cron_job["spec"]
     last = _get_last_schedule_time(cron_job)
     delay_s = history.now - due
     if spec.get("suspend"):
-        return Violation("no new Job while it is suspended", name(job), cron_job)
+        return Mismatch("no new Job while it is suspended", name(job), cron_job)
     if due <= last or not -history.skew_s <= delay_s <= spec.get("startingDeadlineSeconds", inf) + history.skew_s:
-        return Violation("a Job for a new time, within its deadline", f"one for {delay_s:.0f} s ago", cron_job)
+        return Mismatch("a Job for a new time, within its deadline", f"one for {delay_s:.0f} s ago", cron_job)
     # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
     listed = {active.get("uid") for active in items(cron_job, "status", "active")}
     known = [
@@ -530,19 +534,19 @@ def _check_schedule(job: Object, due: float, cron_job: Object, history: History)
 
 
 @on("jobs", by=CRON_JOB_CONTROLLER, when=CREATES, reads="cronjobs", source=CRON_PAGE + "#concurrency-policy", monotone="jobs")
-def schedules_are_kept(write: Write, history: History) -> Finding:
+def schedules_are_kept(write: Write, history: History) -> Check:
     """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
     only if it allows that. Otherwise runs overlap, or are repeated."""
     due = _get_scheduled_time(write.value)
     versions = history.list_cached_versions("cronjobs", controller(write.value))
     if due is None or not versions:
         return None
-    findings = [_check_schedule(write.value, due, cron_job, history) for cron_job in versions]
-    return any(findings) or findings[-1]
+    results = [_check_schedule(write.value, due, cron_job, history) for cron_job in versions]
+    return any(results) or results[-1]
 
 
 @on("jobs", by=CRON_JOB_CONTROLLER, when=DELETES, reads="cronjobs", source=CRON_PAGE + "#jobs-history-limits")
-def running_jobs_stay(write: Write, history: History) -> Finding:
+def running_jobs_stay(write: Write, history: History) -> Check:
     """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have.
     Otherwise work or results are lost."""
     job = write.value
@@ -552,7 +556,7 @@ def running_jobs_stay(write: Write, history: History) -> Finding:
     if replaces and not all(map(_is_finished, history.list_cached_versions("jobs", uid(job)))):
         return True
     if not _is_finished(job):
-        return Violation("a finished Job, or the concurrencyPolicy Replace", "one that runs")
+        return Mismatch("a finished Job, or the concurrencyPolicy Replace", "one that runs")
     end = "Complete" if has(job, "Complete") else "Failed"
     # A Job that has never started counts as the latest.
     starts = {
@@ -566,53 +570,53 @@ def running_jobs_stay(write: Write, history: History) -> Finding:
 
 
 @converged("cronjobs", "jobs", needs=SCRIPT, source=CRON_PAGE + "#job-creation")
-def cron_jobs_know_their_jobs(history: History) -> Finding:
+def cron_jobs_know_their_jobs(history: History) -> Check:
     """The status of a CronJob lists exactly its unfinished Jobs, if it could be written between two times of the schedule.
     Otherwise the concurrency policy overlooks a Job."""
     for cron_job in history.objects.all("cronjobs"):
         active = sorted(name(job) for job in history.objects.list_controlled("jobs", uid(cron_job)) if not _is_finished(job))
         if active != (listed := sorted(job["name"] for job in items(cron_job, "status", "active"))):
-            return Violation(f"the active Jobs {active}", listed, cron_job)
+            return Mismatch(f"the active Jobs {active}", listed, cron_job)
     return True
 
 
 @converged("cronjobs", needs=SCRIPT, source=CRON_PAGE + "#schedule-syntax")
-def cron_jobs_start_on_time(history: History) -> Finding:
+def cron_jobs_start_on_time(history: History) -> Check:
     """A CronJob of a script, which is due each minute, has started the Job of this minute unless it has an active one.
     Otherwise a run is missed."""
     for cron_job in history.objects.all("cronjobs"):
         if (age_s := history.now - _get_last_schedule_time(cron_job)) >= 60 and not items(cron_job, "status", "active"):
-            return Violation("a Job within the last minute", f"none for {age_s:.0f} s", cron_job)
+            return Mismatch("a Job within the last minute", f"none for {age_s:.0f} s", cron_job)
     return True
 
 
 @converged("cronjobs", "jobs", needs=CONFORM, source=CRON_PAGE + "#jobs-history-limits")
-def cron_jobs_forget_ended_jobs(history: History) -> Finding:
+def cron_jobs_forget_ended_jobs(history: History) -> Check:
     """A CronJob lists no Job as active that has finished or is removed, and keeps no more finished ones than its history may
     have. Otherwise the policy Forbid blocks all further runs, or Jobs pile up."""
     objects = history.objects
 
-    def check(cron_job: Object) -> Finding:
+    def check(cron_job: Object) -> Check:
         jobs = objects.list_controlled("jobs", uid(cron_job))
         finished = {uid(job) for job in jobs if _is_finished(job)}
         for listed in items(cron_job, "status", "active"):
             if listed.get("uid") in finished or not objects.get("jobs", listed["name"], namespace(cron_job)):
-                return Violation("only unfinished Jobs in status.active", listed["name"], cron_job)
+                return Mismatch("only unfinished Jobs in status.active", listed["name"], cron_job, code="active")
         for end, field in HISTORY_LIMITS.items():
             kept = sum(has(job, end) and not is_deleted(job) for job in jobs)
             if kept > cron_job["spec"][field]:
-                return Violation(f"at most {cron_job['spec'][field]} Jobs that are {end}", kept, cron_job)
+                return Mismatch(f"at most {cron_job['spec'][field]} Jobs that are {end}", kept, cron_job, code=field)
         return True
 
     return each_of(check(cron_job) for cron_job in objects.all("cronjobs") if not is_deleted(cron_job))
 
 
 @converged("cronjobs", "jobs", "resourcequotas", needs=CONFORM, source=CRON_PAGE + "#job-creation")
-def new_cron_jobs_start(history: History) -> Finding:
+def new_cron_jobs_start(history: History) -> Check:
     """A new CronJob without a deadline that is due each minute, or every few seconds, starts a Job in its first period.
     Otherwise its work is never done."""
 
-    def check(cron_job: Object) -> Finding:
+    def check(cron_job: Object) -> Check:
         spec = cron_job["spec"]
         period = re.fullmatch(r"@every (\d+)s|\* \* \* \* \*", spec["schedule"])
         is_new = cron_job["metadata"].get("generation") == 1 and not is_deleted(cron_job)

@@ -7,6 +7,7 @@ justified and rate-limited, and the `@converged` rules check that it did happen 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 from ipaddress import ip_network
 from math import inf
@@ -34,8 +35,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     FLAGS,
     REFERENCE,
     SCRIPT,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     converged,
     expect,
     on,
@@ -90,7 +91,7 @@ def _adds_eviction_taint(write: Write) -> bool:
     return write.actor == NODE_CONTROLLER and bool(taints(write.new, "NoExecute")) and not taints(write.old, "NoExecute")
 
 
-def _expect_failure(node_name: str, history: History) -> Finding:
+def _expect_failure(node_name: str, history: History) -> Check:
     """Expect that a node is not ready, or has recovered so recently that the controller may not have noticed."""
     since = condition(history.objects.get("nodes", node_name), "Ready").get("lastTransitionTime")
     has_recovered = since and history.now - parse_epoch_seconds(since) < PASS_S + history.skew_s
@@ -100,14 +101,14 @@ def _expect_failure(node_name: str, history: History) -> Finding:
     return expect(has_failed, f"that node {node_name} is not ready", "Ready")
 
 
-def _expect_pause(period_s: float, earlier: list[Write], history: History) -> Finding:
+def _expect_pause(period_s: float, earlier: list[Write], history: History) -> Check:
     """Expect that `period_s` has passed since any of the `earlier` writes gave a node a NoExecute taint."""
     pause_s = history.now - max((write.time for write in earlier if _adds_eviction_taint(write)), default=-inf)
     return expect(pause_s > period_s - 1, f"{period_s} s since the last node got a NoExecute taint", f"{pause_s:.0f} s")
 
 
 @on_node_update(reads="leases", needs=FLAGS)
-def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
+def only_silent_nodes_are_unknown(write: Write, history: History) -> Check:
     """A node is declared unreachable only after the grace period without a renewal or a report. A new one has longer.
     Otherwise the pods of a healthy node are taken out of service."""
     if _get_ready_status(write.new) != "Unknown" or _get_ready_status(write.old) == "Unknown":
@@ -128,13 +129,13 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
 
 
 @on_node_update()
-def only_failed_nodes_are_tainted(write: Write, history: History) -> Finding:
+def only_failed_nodes_are_tainted(write: Write, history: History) -> Check:
     """The node controller gives a NoExecute taint only to a node that is not ready. Otherwise healthy pods are evicted."""
     return _expect_failure(name(write.value), history) if _adds_eviction_taint(write) else None
 
 
 @on_node_update(needs=SCRIPT)
-def evictions_are_slow(write: Write, history: History) -> Finding:
+def evictions_are_slow(write: Write, history: History) -> Check:
     """Until the node controller restarts, one node in ten seconds gets a NoExecute taint, and none while no node is ready.
     Otherwise a network failure evicts all pods."""
     if not _adds_eviction_taint(write):
@@ -144,7 +145,7 @@ def evictions_are_slow(write: Write, history: History) -> Finding:
 
 
 @on_node_update(needs=SCRIPT)
-def zones_limit_evictions(write: Write, history: History) -> Finding:
+def zones_limit_evictions(write: Write, history: History) -> Check:
     """If most but not all nodes of a zone are down, none of a small zone gets a NoExecute taint, and fewer of a large one.
     Otherwise a partition overloads the remaining nodes."""
     if not _adds_eviction_taint(write):
@@ -154,13 +155,13 @@ def zones_limit_evictions(write: Write, history: History) -> Finding:
     down = sum(not has(node, "Ready") for node in nodes)
     is_unhealthy = 2 < down < len(nodes) and down >= UNHEALTHY * len(nodes)
     if is_unhealthy and len(nodes) <= LARGE:
-        return Violation(f"no NoExecute taint while {down} of {len(nodes)} nodes of the zone are down", "one")
+        return Mismatch(f"no NoExecute taint while {down} of {len(nodes)} nodes of the zone are down", "one")
     earlier = [other for other in history.writes[:-1] if labels(other.value).get(ZONE) == zone]
     return _expect_pause(SECONDARY_PERIOD_S if is_unhealthy else EVICTION_PERIOD_S, earlier, history)
 
 
 @on_node_update(source=TAINTS)
-def foreign_taints_stay(write: Write, _history: History) -> Finding:
+def foreign_taints_stay(write: Write, _history: History) -> Check:
     """The node controller removes no taint of a user. Otherwise pods are bound to a node that is reserved for others."""
     foreign = {key for key in collect_taint_keys(write.old) if "kubernetes.io/" not in key}
     lost = sorted(foreign - collect_taint_keys(write.new))
@@ -168,21 +169,25 @@ def foreign_taints_stay(write: Write, _history: History) -> Finding:
 
 
 @converged("nodes", "pods", source=HEALTH)
-def taints_follow_readiness(history: History) -> Finding:
+def taints_follow_readiness(history: History) -> Iterator[Check]:
     """A node has the taint of a failure exactly if it is not ready, and the pods of an unreachable node are not ready.
     Otherwise pods and traffic go to a failed node."""
     for node in history.objects.all("nodes"):
         failures = sorted(collect_taint_keys(node) & FAILURES)
         if condition(node, "Ready") and bool(failures) == has(node, "Ready"):
-            return Violation(f"the taints for Ready={_get_ready_status(node)}", failures, node)
+            yield Mismatch(
+                f"the taints for Ready={_get_ready_status(node)}", failures, node, code="surplus" if failures else "missing"
+            )
         for pod in history.objects.list_on_node("pods", name(node)):
             if _get_ready_status(node) == "Unknown" and has(pod, "Ready"):
-                return Violation(f"that it is not ready on the unreachable node {name(node)}", "Ready", pod)
-    return True
+                yield Mismatch(
+                    f"that it is not ready on the unreachable node {name(node)}", "Ready", pod, code="ready-pod", related=[node]
+                )
+    yield True
 
 
 @converged("nodes", source=f"{TAINTS}#taint-nodes-by-condition")
-def taints_follow_conditions(history: History) -> Finding:
+def taints_follow_conditions(history: History) -> Iterator[Check]:
     """A node that is cordoned, is not ready or has a problem has a NoSchedule taint for each reason, and for no other.
     Otherwise it gets pods that it cannot run, or none although it could."""
     managed = {PREFIX + key for key in (*PROBLEMS.values(), "unschedulable")}
@@ -191,13 +196,12 @@ def taints_follow_conditions(history: History) -> Finding:
         if at(node, "spec", "unschedulable"):
             wanted.add(f"{PREFIX}unschedulable")
         present = collect_taint_keys(node, ("NoSchedule",)) & managed
-        if present != wanted:
-            return Violation(f"the taints {sorted(wanted)}", sorted(present), node)
-    return True
+        yield expect(wanted <= present, f"the taints {sorted(wanted)}", sorted(present), node, code="missing")
+        yield expect(present <= wanted, f"the taints {sorted(wanted)}", sorted(present), node, code="surplus")
 
 
 @on("pods", by=NODE_CONTROLLER, when=UPDATES, reads="nodes", source=HEALTH)
-def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Finding:
+def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Check:
     """The node controller marks a pod as not ready only if its node is not ready. Otherwise a healthy pod gets no traffic."""
     return _expect_failure(node_of(write.old), history) if has(write.old, "Ready") and not has(write.new, "Ready") else None
 
@@ -209,7 +213,7 @@ def _compute_toleration_s(pod: Object, node: Object | None) -> float:
 
 
 @on_eviction()
-def evicted_for_a_taint(write: Write, history: History) -> Finding:
+def evicted_for_a_taint(write: Write, history: History) -> Check:
     """A pod is evicted only for a NoExecute taint of its node that it does not tolerate any longer. Otherwise a short failure
     of a node restarts its pods."""
     node = node_of(write.value)
@@ -218,7 +222,7 @@ def evicted_for_a_taint(write: Write, history: History) -> Finding:
         _compute_toleration_s(pod, state.get("nodes", node)) for state in history.iter_fresh_states("nodes") for pod in pods
     )
     if tolerated_s == inf:
-        return Violation(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
+        return Mismatch(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
     # The timer of a taint keeps running when another taint replaces it (pkg/controller/tainteviction, processPodOnNode).
     least_s = min(
         [tolerated_s, *[toleration.get("tolerationSeconds", inf) for toleration in items(pods[0], "spec", "tolerations")]]
@@ -228,7 +232,7 @@ def evicted_for_a_taint(write: Write, history: History) -> Finding:
 
 
 @on_eviction(needs=REFERENCE, source="concepts/architecture/nodes/#rate-limits-on-eviction")
-def outage_evicts_nobody(write: Write, history: History) -> Finding:
+def outage_evicts_nobody(write: Write, history: History) -> Check:
     """While no node is ready, no pod is evicted for the failure of its node; Kubernetes may evict those of one (k/k#111385).
     Otherwise a failure of the control plane's network restarts healthy pods."""
     states = [*history.iter_fresh_states("nodes")]
@@ -239,7 +243,7 @@ def outage_evicts_nobody(write: Write, history: History) -> Finding:
 
 
 @converged("nodes", "pods", source=f"{TAINTS}#taint-based-evictions")
-def intolerant_pods_are_evicted(history: History) -> Finding:
+def intolerant_pods_are_evicted(history: History) -> Iterator[Check]:
     """No pod stays on a node for longer than it tolerates any of its NoExecute taints. Otherwise it is never replaced."""
     for pod in history.objects.all("pods"):
         node = node_of(pod)
@@ -248,12 +252,12 @@ def intolerant_pods_are_evicted(history: History) -> Finding:
             history.tainted_at.get(node, -inf), parse_epoch_seconds(pod["metadata"]["creationTimestamp"])
         )
         if not is_deleted(pod) and max(0, stayed_s - history.skew_s) >= tolerated_s:
-            return Violation(f"its eviction from node {node} after {tolerated_s} s", f"none in {stayed_s:.0f} s", pod)
-    return True
+            yield Mismatch(f"its eviction from node {node} after {tolerated_s} s", f"none in {stayed_s:.0f} s", pod)
+    yield True
 
 
 @on("pods", by=GRACEFUL, when=DELETES, source=f"{PODS}#pod-termination")
-def pods_end_first(write: Write, history: History) -> Finding:
+def pods_end_first(write: Write, history: History) -> Check:
     """Components leave a running pod its grace period, except for the pod garbage collector. Otherwise its successor runs
     while it still does."""
     pod = write.old or {}
@@ -268,7 +272,7 @@ def pods_end_first(write: Write, history: History) -> Finding:
 
 
 @on_collection(when=DELETES, needs=SCRIPT)
-def ended_pods_are_kept(write: Write, history: History) -> Finding:
+def ended_pods_are_kept(write: Write, history: History) -> Check:
     """Of the pods that have terminated on their own, only the oldest beyond the threshold are collected. Otherwise their logs
     and results are lost early."""
     if history.objects.get("nodes", node_of(write.value)) is None:
@@ -279,7 +283,7 @@ def ended_pods_are_kept(write: Write, history: History) -> Finding:
 
 
 @on_collection()
-def only_stranded_pods_are_collected(write: Write, history: History) -> Finding:
+def only_stranded_pods_are_collected(write: Write, history: History) -> Check:
     """A pod is removed by force only if it has terminated, its node is deleted, or it is terminating without a kubelet.
     Otherwise its successor runs while it still does."""
     node = node_of(write.old)
@@ -295,7 +299,7 @@ def only_stranded_pods_are_collected(write: Write, history: History) -> Finding:
 
 
 @on_collection(needs=SCRIPT)
-def deleted_nodes_may_return(write: Write, history: History) -> Finding:
+def deleted_nodes_may_return(write: Write, history: History) -> Check:
     """The pods of a node that was deleted once are collected only after 40 seconds. Otherwise a node that registers again
     loses them."""
     for other in reversed(history.writes):
@@ -306,7 +310,7 @@ def deleted_nodes_may_return(write: Write, history: History) -> Finding:
 
 
 @on("pods", by=SCHEDULER, when=BINDS, reads="nodes", source="concepts/scheduling-eviction/kube-scheduler/")
-def gone_nodes_get_no_pods(write: Write, history: History) -> Finding:
+def gone_nodes_get_no_pods(write: Write, history: History) -> Check:
     """A pod is bound only to a node that the scheduler may have cached. Otherwise it never starts."""
     exists = any(state.get("nodes", node_of(write.new)) for state in history.iter_recent_states("nodes"))
     return expect(exists, "a node that exists", f"the deleted {node_of(write.new)}")
@@ -317,7 +321,7 @@ def _assigns_range(write: Write) -> bool:
 
 
 @on("nodes", by=(NODE_CONTROLLER, KUBELET), source=RANGES, monotone="nodes")
-def ranges_are_disjoint(write: Write, history: History) -> Finding:
+def ranges_are_disjoint(write: Write, history: History) -> Check:
     """A node gets a range of pod addresses that overlaps with that of no other node. Otherwise two pods get one address."""
     if not _assigns_range(write):
         return None
@@ -328,12 +332,12 @@ def ranges_are_disjoint(write: Write, history: History) -> Finding:
     for node in history.before.all("nodes"):
         for cidr in items(node, "spec", "podCIDRs"):
             if any(map(ip_network(cidr, strict=False).overlaps, ranges)) and uid(node) not in unobserved:
-                return Violation("a range that no other node has", f"{cidr}, which node {name(node)} has")
+                return Mismatch("a range that no other node has", f"{cidr}, which node {name(node)} has")
     return True
 
 
 @converged("nodes", needs=FLAGS, source=RANGES)
-def nodes_get_ranges(history: History) -> Finding:
+def nodes_get_ranges(history: History) -> Check:
     """Nodes lack a range of pod addresses only if the cluster has none left. Otherwise they cannot start pods."""
     cluster = ip_network(history.flags.cluster_cidr)
     nodes = history.objects.all("nodes")

@@ -9,6 +9,7 @@ An object is "being deleted" while it has a deletion timestamp, and "removed" on
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -34,8 +35,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     REFERENCE,
     SCRIPT,
     WRITE,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     converged,
     expect,
     on,
@@ -92,7 +93,7 @@ def _find_known_dependents(history: History, owner: str, *, must_block: bool = F
 
 
 @on_collection(when=DELETES)
-def owned_objects_stay(write: Write, history: History) -> Finding:
+def owned_objects_stay(write: Write, history: History) -> Check:
     """The garbage collector deletes an object only if it has owners, all of which are removed, or in foreground deletion.
     Otherwise objects that are in use are lost."""
     value = write.old or {}
@@ -103,7 +104,7 @@ def owned_objects_stay(write: Write, history: History) -> Finding:
 
 
 @on_collection(when=UPDATES)
-def references_stay(write: Write, history: History) -> Finding:
+def references_stay(write: Write, history: History) -> Check:
     """The garbage collector removes a reference only if its owner is removed or is being deleted. Otherwise the dependent
     outlives its owner."""
     kept = [reference["uid"] for reference in owners(write.new)]
@@ -113,7 +114,7 @@ def references_stay(write: Write, history: History) -> Finding:
 
 
 @on_collection(when=(UPDATES, REMOVES), monotone=("pods", *WORKLOADS.values()))
-def owners_wait_for_dependents(write: Write, history: History) -> Finding:
+def owners_wait_for_dependents(write: Write, history: History) -> Check:
     """An owner that orphans its dependents stays until none names it. In the foreground it stays until none blocks it.
     Otherwise orphans are collected, or a deletion seems complete while pods still run."""
     removed = {*finalizers(write.old)} - {*finalizers(write.new)}
@@ -124,7 +125,7 @@ def owners_wait_for_dependents(write: Write, history: History) -> Finding:
 
 
 @on_collection(when=(DELETES, UPDATES))
-def deletions_propagate(write: Write, history: History) -> Finding:
+def deletions_propagate(write: Write, history: History) -> Check:
     """The garbage collector keeps the finalizers of what it deletes. If an owner waits for an object, that in turn waits for its
     dependents, and only one that is part of a circle stops blocking its owners. Otherwise owners go before their dependents."""
     value = write.old or {}
@@ -156,7 +157,7 @@ def _is_served(objects: Objects, reference: Object) -> bool:
 
 
 @converged(source=COLLECTION)
-def garbage_is_collected(history: History) -> Finding:
+def garbage_is_collected(history: History) -> Iterator[Check]:
     """No object is in a removed namespace, names a removed owner, or waits for the garbage collector although no dependent
     blocks it. Otherwise it is leaked."""
     objects = history.objects
@@ -165,26 +166,26 @@ def garbage_is_collected(history: History) -> Finding:
             _blocks(dependent, uid(value)) for dependent in objects.list_dependents(uid(value))
         )
         if _is_waiting(value, ORPHAN) or (_is_waiting(value) and not is_blocked):
-            return Violation("no finalizer of the garbage collector", finalizers(value), value)
+            yield Mismatch("no finalizer of the garbage collector", finalizers(value), value, code="finalizer")
         if not namespace(value):
             continue  # The garbage collector ignores a cluster-scoped object that names a namespaced owner.
         if not objects.get("namespaces", namespace(value), ""):
-            return Violation("a namespace that exists", f"the removed {namespace(value)}", value)
+            yield Mismatch("a namespace that exists", f"the removed {namespace(value)}", value, code="namespace")
         lost = [reference for reference in owners(value) if not objects.find_owner(value, reference)]
         if lost and not is_deleted(value) and all(_is_served(objects, reference) for reference in lost):
-            return Violation("owners that exist", f"the removed {_name_all(lost)}", value)
-    return True
+            yield Mismatch("owners that exist", f"the removed {_name_all(lost)}", value, code="owner")
+    yield True
 
 
 @on(WRITE, by=NAMESPACES, when=DELETES, reads="namespaces", source=EMPTYING)
-def only_deleted_namespaces_are_emptied(write: Write, history: History) -> Finding:
+def only_deleted_namespaces_are_emptied(write: Write, history: History) -> Check:
     """The namespace controller deletes objects only in a namespace that is being deleted. Otherwise a team loses everything."""
     namespace_object = history.objects.get("namespaces", namespace(write.value), "")
     return expect(is_deleted(namespace_object), "a deletion timestamp", "none", namespace_object)
 
 
 @on(WRITE, by=NAMESPACES, when=DELETES, reads="pods", needs=SCRIPT, source=EMPTYING)
-def pods_leave_namespaces_first(write: Write, history: History) -> Finding:
+def pods_leave_namespaces_first(write: Write, history: History) -> Check:
     """The namespace controller deletes other objects only when the pods are removed, as Kubernetes does only since 1.33.
     Otherwise pods run without their NetworkPolicies."""
     if write.kind == "pods":
@@ -194,7 +195,7 @@ def pods_leave_namespaces_first(write: Write, history: History) -> Finding:
 
 
 @on("namespaces", by=NAMESPACES, when=(UPDATES, REMOVES), source=EMPTYING, monotone=("pods", *WORKLOADS.values()))
-def namespaces_end_empty(write: Write, history: History) -> Finding:
+def namespaces_end_empty(write: Write, history: History) -> Check:
     """The namespace controller removes its finalizer only from an empty namespace. Otherwise the next namespace of that name
     inherits the objects."""
     if write.new and items(write.old, "spec", "finalizers") == items(write.new, "spec", "finalizers"):
@@ -205,7 +206,7 @@ def namespaces_end_empty(write: Write, history: History) -> Finding:
 
 
 @on("namespaces", by=NAMESPACES, when=UPDATES, reads="pods", needs=REFERENCE, source=EMPTYING)
-def remaining_objects_shown(write: Write, history: History) -> Finding:
+def remaining_objects_shown(write: Write, history: History) -> Check:
     """A namespace is reported as empty only if it has no pods, although Kubernetes may do so (k/k#138208). Otherwise its
     conditions hide what it waits for."""
     if condition(write.new, "NamespaceContentRemaining").get("status") != "False":
@@ -215,7 +216,7 @@ def remaining_objects_shown(write: Write, history: History) -> Finding:
 
 
 @on(WRITE, by=FINALIZER_CONTROLLERS, when=(UPDATES, REMOVES), source=FINALIZERS)
-def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
+def foreign_finalizers_stay(write: Write, _history: History) -> Check:
     """A controller removes no finalizer whose domain is not of Kubernetes. Otherwise what that finalizer guards is leaked."""
     old = finalizers(write.old)
     new = finalizers(write.new)
@@ -235,7 +236,7 @@ def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
     reads=WORKLOADS.values(),
     source=COLLECTION + "#foreground-deletion",
 )
-def deleted_owners_create_nothing(write: Write, history: History) -> Finding:
+def deleted_owners_create_nothing(write: Write, history: History) -> Check:
     """A workload that is being deleted creates no pod, ReplicaSet or Job. Otherwise its deletion may never end."""
     owner = controller(write.value)
     versions = history.list_cached_versions(WORKLOADS[write.actor], owner)
@@ -247,7 +248,7 @@ def deleted_owners_create_nothing(write: Write, history: History) -> Finding:
 
 
 @on("secrets", by="tokens-controller", when=DELETES, reads="serviceaccounts", source=ACCOUNTS + "#token-controller")
-def tokens_stay(write: Write, history: History) -> Finding:
+def tokens_stay(write: Write, history: History) -> Check:
     """The token of a service account is deleted only if the account is removed. Otherwise its clients are locked out."""
     token = write.value
     annotations = at(token, "metadata", "annotations") or {}
@@ -258,11 +259,11 @@ def tokens_stay(write: Write, history: History) -> Finding:
             account = state.get("serviceaccounts", account_name, namespace(token))
             if account is None or annotations.get("kubernetes.io/service-account.uid") not in (None, "", uid(account)):
                 return True
-    return Violation(f"that the ServiceAccount {account_name} is removed", "that it exists")
+    return Mismatch(f"that the ServiceAccount {account_name} is removed", "that it exists")
 
 
 @converged("namespaces", "serviceaccounts", "configmaps", source=ACCOUNTS + "#serviceaccount-controller")
-def namespaces_are_furnished(history: History) -> Finding:
+def namespaces_are_furnished(history: History) -> Iterator[Check]:
     """Each namespace has a default service account and the root certificates. A deleted one remains only while it waits for
     others. Otherwise pods cannot start in it, or its name cannot be used again."""
     objects = history.objects
@@ -270,16 +271,16 @@ def namespaces_are_furnished(history: History) -> Finding:
         if is_deleted(namespace_object):
             is_held = finalizers(namespace_object) or {*items(namespace_object, "spec", "finalizers")} - {"kubernetes"}
             if not is_held and not any(map(is_deleted, objects.list_in_namespace(name(namespace_object)))):
-                return Violation("its removal", "a deletion that waits for nothing", namespace_object)
+                yield Mismatch("its removal", "a deletion that waits for nothing", namespace_object, code="removal")
             continue
         for kind, object_name in ("serviceaccounts", "default"), ("configmaps", "kube-root-ca.crt"):
             if not objects.get(kind, object_name, name(namespace_object)):
-                return Violation(f"{kind}/{object_name} in it", "none", namespace_object)
-    return True
+                yield Mismatch(f"{kind}/{object_name} in it", "none", namespace_object, code=kind)
+    yield True
 
 
 @converged("clusterroles", source="reference/access-authn-authz/rbac/#aggregated-clusterroles")
-def roles_aggregate_what_they_select(history: History) -> Finding:
+def roles_aggregate_what_they_select(history: History) -> Iterator[Check]:
     """An aggregated ClusterRole has the rules of the roles that it selects, and no others. Otherwise permissions are wrong."""
     roles = history.objects.all("clusterroles")
     aggregated = [role for role in roles if role.get("aggregationRule")]
@@ -289,12 +290,12 @@ def roles_aggregate_what_they_select(history: History) -> Finding:
         parts = [part for part in roles if part is not role and any(selects(selector, labels(part)) for selector in selectors)]
         wanted = [rule for part in parts for rule in items(part, "rules")]
         if any(rule not in rules or rule not in wanted for rule in rules + wanted):
-            return Violation(f"the rules {wanted}", rules, role)
-    return True if aggregated else None
+            yield Mismatch(f"the rules {wanted}", rules, role)
+    yield True if aggregated else None
 
 
 @on("persistentvolumeclaims", by="ephemeral-volume-controller", reads="pods", source="concepts/storage/ephemeral-volumes/")
-def ephemeral_claims_go_with_their_pod(write: Write, history: History) -> Finding:
+def ephemeral_claims_go_with_their_pod(write: Write, history: History) -> Check:
     """The claim of an ephemeral volume is controlled by the pod that has the volume, and is made only while that is not
     deleted. Otherwise the volume outlives its pod."""
     pods = history.list_cached_versions("pods", controller(write.value))

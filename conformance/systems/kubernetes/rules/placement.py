@@ -53,7 +53,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Rule, Violation, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Check, Mismatch, Rule, converged, expect, on
 from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, get_bound_volume
 
 SCHEDULING = "concepts/scheduling-eviction/"
@@ -107,7 +107,7 @@ def is_for_scheduler(pod: Object, history: History) -> bool:
     return is_named and not pod["spec"].get("schedulingGates")
 
 
-Filter = Callable[[Object, Object, SchedulerCache], Finding]
+Filter = Callable[[Object, Object, SchedulerCache], Check]
 """Checks that a pod may be placed on a node."""
 FILTERS: dict[Rule, Filter] = {}
 
@@ -117,15 +117,15 @@ def _filter(source: str, *reads: str, is_mutual: bool = False, monotone: Collect
 
     def declare(check: Filter) -> Rule:
         @wraps(check, assigned=("__name__", "__doc__"))
-        def holds(write: Write, history: History) -> Finding:
+        def holds(write: Write, history: History) -> Check:
             pod = write.value
             present = SchedulerCache(history.objects, history.objects)
             if not is_for_scheduler(pod, history):
                 return None
             node = present.find_node(pod)
-            finding = check(pod, node, present) if node else None
-            if not isinstance(finding, Violation):
-                return finding
+            result = check(pod, node, present) if node else None
+            if not isinstance(result, Mismatch):
+                return result
             if CLAIMS not in reads and _has_waited(pod, history):
                 return None
             # The binding is wrong in the present state. Look for a stale cache in which it was right.
@@ -133,9 +133,9 @@ def _filter(source: str, *reads: str, is_mutual: bool = False, monotone: Collect
             for state in history.iter_recent_states("nodes", "namespaces", *reads):
                 node = state.get("nodes", node_of(pod), "")
                 for version in filter(partial(is_for_scheduler, history=history), history.list_cached_versions("pods", uid(pod))):
-                    if node and not isinstance(check(version, node, cache._replace(objects=state)), Violation):
+                    if node and not isinstance(check(version, node, cache._replace(objects=state)), Mismatch):
                         return True
-            return finding
+            return result
 
         rule = on_binding(reads=("nodes", "namespaces", *reads), monotone=monotone, source=source)(holds)
         FILTERS[rule] = check
@@ -183,13 +183,13 @@ def _estimate_cache(pod: Object, history: History, *, is_mutual: bool) -> Schedu
 
 
 @_filter(f"{ASSIGNMENT}#node-affinity", is_mutual=True)
-def nodes_are_selected(pod: Object, node: Object, _cache: SchedulerCache) -> Finding:
+def nodes_are_selected(pod: Object, node: Object, _cache: SchedulerCache) -> Check:
     """A pod is bound to a node that its node selector and its required node affinity match.
     Otherwise it runs without the hardware or outside the zone that it needs."""
     if selects_node(pod, node):
         return True
     wanted = filter(None, (pod["spec"].get("nodeSelector"), at(pod, "spec", "affinity", "nodeAffinity", REQUIRED)))
-    return Violation(f"a node that matches {' and '.join(map(str, wanted))}", f"{name(node)} with the labels {labels(node)}")
+    return Mismatch(f"a node that matches {' and '.join(map(str, wanted))}", f"{name(node)} with the labels {labels(node)}")
 
 
 def list_blocking_taints(node: Object) -> list[Object]:
@@ -199,11 +199,11 @@ def list_blocking_taints(node: Object) -> list[Object]:
 
 
 @_filter(f"{SCHEDULING}taint-and-toleration/", is_mutual=True)
-def taints_are_tolerated(pod: Object, node: Object, _cache: SchedulerCache) -> Finding:
+def taints_are_tolerated(pod: Object, node: Object, _cache: SchedulerCache) -> Check:
     """A pod is bound to a node whose taints and cordon it tolerates. Otherwise no node can be reserved or drained."""
     for taint in list_blocking_taints(node):
         if not find_tolerations(pod, taint):
-            return Violation("a node whose taints it tolerates", f"{name(node)} with {taint['key']}:{taint['effect']}")
+            return Mismatch("a node whose taints it tolerates", f"{name(node)} with {taint['key']}:{taint['effect']}")
     return True
 
 
@@ -217,7 +217,7 @@ def sum_pod_requests(pod: Object) -> Amounts:
 
 
 @_filter("concepts/configuration/manage-resources-containers/#how-pods-with-resource-requests-are-scheduled", is_mutual=True)
-def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """The requests of a node's pods do not exceed what it has of any resource. Otherwise its kubelet rejects the pod."""
     own = sum_pod_requests(pod)
     allocatable = parse_amounts(at(node, "status", "allocatable"))
@@ -226,7 +226,7 @@ def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Findin
     for resource, requested in own.items():
         limit = allocatable.get(resource, 0)
         if requested and total[resource] > limit and resource not in devices:
-            return Violation(f"requests of at most {format_amount(limit)} {resource}", format_amount(total[resource]), node)
+            return Mismatch(f"requests of at most {format_amount(limit)} {resource}", format_amount(total[resource]), node)
     return True
 
 
@@ -245,13 +245,13 @@ def find_shared_ports(pod: Object, other: Object) -> list[str]:
 
 
 @_filter("reference/scheduling/config/#scheduling-plugins", is_mutual=True, monotone="pods")
-def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """No two pods of a node have the same host port. Otherwise one of them cannot start."""
     if not _list_host_ports(pod):
         return None
     for other in cache.find_neighbours(pod, node):
         if ports := find_shared_ports(pod, other):
-            return Violation(f"a node with the host port {ports[0]} free", f"{name(node)}, where {name(other)} has it")
+            return Mismatch(f"a node with the host port {ports[0]} free", f"{name(node)}, where {name(other)} has it")
     return True
 
 
@@ -307,7 +307,7 @@ def _find_conflict_candidates(pod: Object, node: Object, cache: SchedulerCache) 
 
 
 @_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity", is_mutual=True, monotone="pods")
-def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """No two pods are in the same topology domain if the required anti-affinity of either forbids it.
     Otherwise the failure of one domain takes both."""
     applies = bool(at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED))
@@ -316,13 +316,13 @@ def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> F
             find_anti_affinity_keys(pod, other, cache.objects) | find_anti_affinity_keys(other, pod, cache.objects)
         ):
             if share_a_domain(key, node, cache.find_node(other)):
-                return Violation(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
+                return Mismatch(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
             applies = True
     return applies or None
 
 
 @_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity")
-def affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """A pod is bound to the domain of a pod that its required affinity names, unless it is the first of its own kind.
     Otherwise it runs far from what it depends on."""
     if not (terms := items(pod, "spec", "affinity", "podAffinity", REQUIRED)):
@@ -340,7 +340,7 @@ def affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Findin
     may_go_anywhere = keep_matching(loose if has_peers else [pod, *loose])
     for key in keys:
         if key not in labels(node) or not (may_go_anywhere or any(share_a_domain(key, node, other) for other in possible)):
-            return Violation(f"a {key} with a pod that its affinity selects", labels(node).get(key, f"{name(node)} without one"))
+            return Mismatch(f"a {key} with a pod that its affinity selects", labels(node).get(key, f"{name(node)} without one"))
     return True
 
 
@@ -362,7 +362,7 @@ def _count(constraint: Object, pod: Object, others: Iterable[Object], domains: d
 
 
 @_filter(f"{SCHEDULING}topology-spread-constraints/")
-def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """A pod is bound to a domain that then has at most maxSkew matching pods more than the emptiest eligible one.
     Otherwise the failure of one domain takes too many."""
     constraints = [
@@ -372,7 +372,7 @@ def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
         return None
     keys = {constraint["topologyKey"] for constraint in constraints}
     if missing := keys - labels(node).keys():
-        return Violation(f"a node with the label {min(missing)}", name(node))
+        return Mismatch(f"a node with the label {min(missing)}", name(node))
     nodes = [other for other in cache.objects.all("nodes") if keys <= labels(other).keys()]
     for constraint in constraints:
         others = cache.find_peers(pod, constraint)
@@ -391,7 +391,7 @@ def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
         shortfall = sum(max(0, own - skew - size) for size in sizes)
         if has_too_few_domains or shortfall > _count(constraint, pod, cache.pending, {}).total():
             least = 0 if has_too_few_domains else min(sizes)
-            return Violation(f"at most {least + skew} matching pods in the {key} {labels(node)[key]}", own)
+            return Mismatch(f"at most {least + skew} matching pods in the {key} {labels(node)[key]}", own)
     return True
 
 
@@ -418,33 +418,33 @@ def _reaches(node: Object, volume: Object) -> bool:
 
 
 @_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, is_mutual=True, monotone="pods")
-def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """A pod's claims are bound to volumes that its node reaches, and no other pod has one that is for one pod.
     Otherwise the pod never starts."""
     if _list_targets(pod):
         for other in cache.find_neighbours(pod, node):
             for ours, theirs in product(_list_targets(pod), _list_targets(other)):
                 if ours["iqn"] == theirs["iqn"] and not (ours.get("readOnly") and theirs.get("readOnly")):
-                    return Violation(f"a node on which no other pod has {ours['iqn']}", f"{name(node)} with {name(other)}")
+                    return Mismatch(f"a node on which no other pod has {ours['iqn']}", f"{name(node)} with {name(other)}")
     ephemeral = [f"{name(pod)}-{volume['name']}" for volume in items(pod, "spec", "volumes") if "ephemeral" in volume]
     for claim_name in list_claim_names(pod):
         claim = cache.objects.get(CLAIMS, claim_name, namespace(pod))
         if not claim or is_deleted(claim) or (claim_name in ephemeral and controller(claim) != uid(pod)):
-            return Violation(f"its claim {claim_name}", "one that is deleted or of another pod" if claim else "none")
+            return Mismatch(f"its claim {claim_name}", "one that is deleted or of another pod" if claim else "none")
         if not get_bound_volume(claim):
-            return Violation("a bound claim", at(claim, "status", "phase"), claim)
+            return Mismatch("a bound claim", at(claim, "status", "phase"), claim)
         volume = cache.objects.get(VOLUMES, get_bound_volume(claim), "")
         if not volume or not _reaches(node, volume):
-            return Violation(f"a node that reaches the volume {get_bound_volume(claim)}", name(node))
+            return Mismatch(f"a node that reaches the volume {get_bound_volume(claim)}", name(node))
         if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
             for other in _select_placed(cache.pods.list_naming("pods", claim), pod):
                 if claim_name in list_claim_names(other) and cache.find_node(other):
-                    return Violation("one pod", f"{name(other)} and {name(pod)}", claim)
+                    return Mismatch("one pod", f"{name(other)} and {name(pod)}", claim)
     return True if list_claim_names(pod) else None
 
 
 @_filter("concepts/storage/storage-limits/", CLAIMS, VOLUMES, "csinodes", ATTACHMENTS, is_mutual=True)
-def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) -> Finding:
+def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """A pod is bound only to a node that can attach its volumes, within the limit of their driver. Otherwise it never starts."""
     own = _find_volumes([pod], cache.objects)
     if not any("csi" in volume["spec"] for volume in own):
@@ -461,7 +461,7 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
         limit = at(driver, "allocatable", "count")
         total = len(before | _collect_volume_handles(own, driver))
         if limit is not None and total > max(limit, len(before)):
-            return Violation(f"at most {limit} volumes of {driver['name']}", total, node)
+            return Mismatch(f"at most {limit} volumes of {driver['name']}", total, node)
     return True
 
 
@@ -478,10 +478,10 @@ def _collect_volume_handles(volumes: Iterable[Object], driver: Object) -> set[st
 # ---- which pods are bound, and preemption
 
 
-def find_violation(pod: Object, node: Object, objects: Objects, rules: Iterable[Rule] = FILTERS) -> Violation | None:
+def find_violation(pod: Object, node: Object, objects: Objects, rules: Iterable[Rule] = FILTERS) -> Mismatch | None:
     """Return why a pod does not pass the filters of some rules on a node, or None."""
-    findings = (FILTERS[rule](pod, node, SchedulerCache(objects, objects)) for rule in rules)
-    return next((finding for finding in findings if isinstance(finding, Violation)), None)
+    results = (FILTERS[rule](pod, node, SchedulerCache(objects, objects)) for rule in rules)
+    return next((result for result in results if isinstance(result, Mismatch)), None)
 
 
 def _get_priority(pod: Object) -> int:
@@ -497,7 +497,7 @@ def _may_preempt(pod: Object, victim: Object) -> bool:
 
 
 @on_binding(source="tasks/extend-kubernetes/configure-multiple-schedulers/")
-def only_own_pods_are_bound(write: Write, history: History) -> Finding:
+def only_own_pods_are_bound(write: Write, history: History) -> Check:
     """The scheduler binds only pods that name one of its profiles, and have no scheduling gate.
     Otherwise it overrules the scheduler or the controller that is responsible for them."""
     spec = write.value["spec"]
@@ -520,7 +520,7 @@ def fits_node(pod: Object, node: Object, objects: Objects) -> bool:
 
 
 @on_binding(reads="nodes", needs=SCRIPT, source=f"{PRIORITY}#user-exposed-information")
-def nominations_are_respected(write: Write, history: History) -> Finding:
+def nominations_are_respected(write: Write, history: History) -> Check:
     """A pod is bound to a node only if it also fits with the pods of at least its priority that are nominated for it.
     Otherwise they preempt in vain. The real scheduler may drop a nomination before any write shows that."""
     pod = write.value
@@ -533,19 +533,20 @@ def nominations_are_respected(write: Write, history: History) -> Finding:
 
 
 @converged("pods", "nodes", CLAIMS, VOLUMES, "csinodes", ATTACHMENTS, source=f"{SCHEDULING}kube-scheduler/")
-def pods_that_fit_are_bound(history: History) -> Finding:
+def pods_that_fit_are_bound(history: History) -> Iterator[Check]:
     """No pod is pending while a node passes all filters for it. Otherwise it waits although the cluster has capacity."""
     objects = history.objects
     for pod in _select_pending(objects.all("pods")):
         if is_for_scheduler(pod, history) and not pod["spec"].get("resourceClaims"):
             for node in objects.all("nodes"):
                 if fits_node(pod, node, objects):
-                    return Violation(f"a node such as {name(node)}", "none", pod)
-    return True
+                    yield Mismatch(f"a node such as {name(node)}", "none", pod, related=[node])
+                    break
+    yield True
 
 
 @on_preemption()
-def victims_have_lower_priority(write: Write, history: History) -> Finding:
+def victims_have_lower_priority(write: Write, history: History) -> Check:
     """The scheduler deletes a pod only while one of higher priority is pending that may preempt.
     Otherwise a priority protects no pod."""
     versions = history.objects.list_unbound_pods() + [other.old for other in history.list_known_writes("pods") if other.old]
@@ -554,7 +555,7 @@ def victims_have_lower_priority(write: Write, history: History) -> Finding:
 
 
 @on_preemption(reads="nodes", needs=SCRIPT)
-def victims_make_way(write: Write, history: History) -> Finding:
+def victims_make_way(write: Write, history: History) -> Check:
     """A pod is preempted only for a pending pod that fits without the pods of lower priority on that node, but not without those
     alone that were preempted before. Otherwise it ends in vain. The real scheduler also counts pods that it has only assumed."""
     victim = write.value
@@ -562,7 +563,7 @@ def victims_make_way(write: Write, history: History) -> Finding:
         node = state.get("nodes", node_of(victim))
         if node and any(_needs_victim(pod, victim, node, state, history.objects) for pod in _select_pending(state.all("pods"))):
             return True
-    return Violation(f"a pending pod that needs its capacity on {node_of(victim)}", "none")
+    return Mismatch(f"a pending pod that needs its capacity on {node_of(victim)}", "none")
 
 
 def _needs_victim(pod: Object, victim: Object, node: Object, state: Objects, now: Objects) -> bool:

@@ -7,6 +7,7 @@ of trusting what the controllers report.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -32,11 +33,10 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CONFORM,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     any_of,
     converged,
-    each_of,
     expect,
     on,
 )
@@ -97,7 +97,7 @@ def _is_eviction(write: Write) -> bool:
     return write.request.path.endswith("/eviction") and write.deletes and is_healthy(write.old)
 
 
-def _check_budget(budget: Object, history: History) -> Finding:
+def _check_budget(budget: Object, history: History) -> Check:
     """Check that enough pods are left, of those that the disruption controller may regard as healthy."""
     writes = history.list_known_writes("pods")
     pods = find_covered_pods(history.objects, budget) + [
@@ -111,11 +111,11 @@ def _check_budget(budget: Object, history: History) -> Finding:
         if left >= needed:
             return True
     needed = _count_needed(history.before, budget)
-    return Violation("no eviction" if needed == inf else f"at least {needed} healthy pods", f"{left} healthy pods", budget)
+    return Mismatch("no eviction" if needed == inf else f"at least {needed} healthy pods", f"{left} healthy pods", budget)
 
 
 @on("pods", when=DELETES, reads=BUDGETS, source=BUDGETING)
-def budgets_are_kept(write: Write, history: History) -> Finding:
+def budgets_are_kept(write: Write, history: History) -> Check:
     """An eviction leaves as many healthy pods as the disruption budget needs, but for those that have just failed. Otherwise
     draining a node takes a service down."""
     if not _is_eviction(write):
@@ -123,16 +123,16 @@ def budgets_are_kept(write: Write, history: History) -> Finding:
     violation = None
     for state in history.iter_fresh_states(BUDGETS):
         budgets = [budget for budget in state.list_budgets(write.value) if _covers(budget, write.value)]
-        finding = _check_budget(budgets[0], history) if budgets else None
-        if not isinstance(finding, Violation):
-            return finding
+        result = _check_budget(budgets[0], history) if budgets else None
+        if not isinstance(result, Mismatch):
+            return result
         if violation is None:
-            violation = finding
+            violation = result
     return violation
 
 
 @converged(BUDGETS, "pods", source=BUDGETING + "#check-the-status-of-the-pdb")
-def budgets_show_the_allowance(history: History) -> Finding:
+def budgets_show_the_allowance(history: History) -> Iterator[Check]:
     """A disruption budget allows as many disruptions as it has healthy pods beyond those that it needs. Otherwise a drain
     hangs, or evicts too many."""
     objects = history.objects
@@ -140,8 +140,8 @@ def budgets_show_the_allowance(history: History) -> Finding:
         needed = _count_needed(objects, budget)
         allowed = at(budget, "status", "disruptionsAllowed") or 0
         if needed is not None and allowed != (spare := max(0, sum(map(is_healthy, find_covered_pods(objects, budget))) - needed)):
-            return Violation(f"{spare} allowed disruptions", allowed, budget)
-    return True if objects.all(BUDGETS) else None
+            yield Mismatch(f"{spare} allowed disruptions", allowed, budget)
+    yield True if objects.all(BUDGETS) else None
 
 
 def _list_ready_pods(objects: Objects, service: Object, family: str) -> list[str]:
@@ -180,11 +180,10 @@ def _has_orphaned_slice(objects: Objects, service: Object) -> bool:
 
 
 @converged("services", "pods", "endpoints", "endpointslices", source=SLICES_PAGE)
-def endpoints_are_ready_pods(history: History) -> Finding:
+def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
     """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready.
     Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods."""
     objects = history.objects
-    finding: Finding = None
     for service in objects.all("services"):
         spec = service["spec"]
         endpoints = objects.get("endpoints", name(service), namespace(service))
@@ -197,22 +196,21 @@ def endpoints_are_ready_pods(history: History) -> Finding:
         listed = {address["ip"] for subset in items(endpoints, "subsets") for address in items(subset, "addresses")}
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
         if (ready := _list_ready_endpoints(objects, service, family)) != wanted:
-            return Violation(f"EndpointSlices with the ready addresses {wanted}", ready, service)
+            yield Mismatch(f"EndpointSlices with the ready addresses {wanted}", ready, service, code="endpointslices")
         # Endpoints also omit a pod that has no port of the name that the Service targets.
         may_omit = len(wanted) > ADDRESSES_MAX or any(isinstance(port.get("targetPort"), str) for port in items(spec, "ports"))
         if listed - {*wanted} or ({*wanted} - listed and not may_omit):
-            return Violation(f"Endpoints with the ready addresses {wanted}", sorted(listed), service)
-        finding = True
-    return finding
+            yield Mismatch(f"Endpoints with the ready addresses {wanted}", sorted(listed), service, code="endpoints")
+        yield True
 
 
 @converged("services", "pods", "nodes", "endpointslices", needs=CONFORM, source=SLICES_PAGE + "#conditions")
-def slices_describe_their_pods(history: History) -> Finding:
+def slices_describe_their_pods(history: History) -> Iterator[Check]:
     """The EndpointSlices of a Service have each selected pod that has an address and has not ended, with its node and its host
     name, and whether it serves or terminates. Otherwise connections are not drained, or a name does not resolve."""
     objects = history.objects
 
-    def check(service: Object) -> Finding:
+    def check(service: Object) -> Iterator[Check]:
         slices = filter(_is_managed, objects.list_controlled("endpointslices", uid(service)))
         listed = {at(endpoint, "targetRef", "uid"): endpoint for value in slices for endpoint in items(value, "endpoints")}
         for pod in objects.all("pods", namespace(service)):
@@ -228,10 +226,19 @@ def slices_describe_their_pods(history: History) -> Finding:
             }
             got = {field: (endpoint | endpoint.get("conditions", {})).get(field) for field in expected}
             if got != expected and objects.get("nodes", node_of(pod), ""):
-                return Violation(f"an endpoint of {name(pod)} with {expected}", got if endpoint else "none", service)
-        return expect(not listed, "only endpoints of its pods", [endpoint["addresses"] for endpoint in listed.values()], service)
+                yield Mismatch(
+                    f"an endpoint of {name(pod)} with {expected}",
+                    got if endpoint else "none",
+                    service,
+                    code="endpoint",
+                    related=[pod],
+                )
+        surplus = [endpoint["addresses"] for endpoint in listed.values()]
+        yield expect(not surplus, "only endpoints of its pods", surplus, service, code="surplus")
 
-    return each_of(check(service) for service in objects.all("services") if _selects_pods(service) and not is_deleted(service))
+    for service in objects.all("services"):
+        if _selects_pods(service) and not is_deleted(service):
+            yield from check(service)
 
 
 def _selects_pods(service: Object) -> bool:
@@ -247,7 +254,7 @@ def _selects_pods(service: Object) -> bool:
     needs=CONFORM,
     source="concepts/services-networking/service/#externalname",
 )
-def only_selectors_get_endpoints(write: Write, history: History) -> Finding:
+def only_selectors_get_endpoints(write: Write, history: History) -> Check:
     """Pods become endpoints only of a Service that has a selector, and is no ExternalName. Otherwise they get traffic that is
     meant for another place."""
     service_name = name(write.value) if write.kind == "endpoints" else labels(write.value).get("kubernetes.io/service-name", "")

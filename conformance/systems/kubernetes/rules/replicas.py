@@ -35,8 +35,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DEL
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     REFERENCE,
     SCRIPT,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     any_of,
     converged,
     each_of,
@@ -99,7 +99,7 @@ def knows_additions(write: Write, history: History) -> bool:
 
 
 @on_replicas(when=CREATES, monotone="pods")
-def replicas_not_exceeded(write: Write, history: History) -> Finding:
+def replicas_not_exceeded(write: Write, history: History) -> Check:
     """A ReplicaSet creates a pod only if it has fewer than its replicas. Otherwise surplus pods take capacity and quota."""
     owner = controller(write.value)
     if not (versions := history.list_cached_versions(REPLICA_CONTROLLERS[write.actor], owner)):
@@ -112,11 +112,11 @@ def replicas_not_exceeded(write: Write, history: History) -> Finding:
 
 
 @on_replicas(when=DELETES)
-def only_surplus_is_deleted(write: Write, history: History) -> Finding:
+def only_surplus_is_deleted(write: Write, history: History) -> Check:
     """A ReplicaSet deletes only pods that it controls, and no more than it has too many. Otherwise too few pods serve."""
     if not (owner := controller(write.value)):
         is_stale = any(controller(state.get_by_uid("pods", uid(write.value))) for state in history.iter_fresh_states("pods"))
-        return None if is_stale else Violation("a pod that it controls", "an orphan")
+        return None if is_stale else Mismatch("a pod that it controls", "an orphan")
     if not (versions := history.list_cached_versions(REPLICA_CONTROLLERS[write.actor], owner)):
         return None
     least = min(map(get_spec_replicas, versions))
@@ -127,7 +127,7 @@ def only_surplus_is_deleted(write: Write, history: History) -> Finding:
 
 
 @on_replicas(when=DELETES, needs=REFERENCE, source=SET_PAGE + "#isolating-pods-from-a-replicaset")
-def released_pods_stay(write: Write, history: History) -> Finding:
+def released_pods_stay(write: Write, history: History) -> Check:
     """A ReplicaSet deletes no pod that a user has relabelled, although Kubernetes may (k/k#138818). Otherwise a pod that was
     isolated for debugging is lost."""
     selector = at(history.objects.get_by_uid("replicasets", controller(write.old)), "spec", "selector")
@@ -137,7 +137,7 @@ def released_pods_stay(write: Write, history: History) -> Finding:
 
 
 @on_replicas(when=UPDATES, source=SET_PAGE + "#non-template-pod-acquisitions")
-def only_orphans_are_adopted(write: Write, history: History) -> Finding:
+def only_orphans_are_adopted(write: Write, history: History) -> Check:
     """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches. Otherwise
     it takes the pods of other workloads, or they are deleted with it."""
     kind = REPLICA_CONTROLLERS[write.actor]
@@ -145,9 +145,9 @@ def only_orphans_are_adopted(write: Write, history: History) -> Finding:
     if owner in ("", controller(write.old)):
         return None
     if controller(write.old):
-        return Violation("an orphan", f"a pod of {controller(write.old)}")
+        return Mismatch("an orphan", f"a pod of {controller(write.old)}")
     if all(is_deleted(state.get_by_uid(kind, owner)) for state in history.iter_fresh_states(kind)):
-        return Violation("an owner that is not deleted", f"the deleted {owner}")
+        return Mismatch("an owner that is not deleted", f"the deleted {owner}")
     selectors = [version["spec"]["selector"] for version in history.list_cached_versions(kind, owner)]
     if kind != "replicasets":
         selectors = [{"matchLabels": selector} for selector in selectors]
@@ -157,7 +157,7 @@ def only_orphans_are_adopted(write: Write, history: History) -> Finding:
 
 
 @on(*REPLICA_CONTROLLERS.values(), by=REPLICA_CONTROLLERS, when=UPDATES, reads="pods", source=PAGE + "#min-ready-seconds")
-def available_pods_are_counted(write: Write, history: History) -> Finding:
+def available_pods_are_counted(write: Write, history: History) -> Check:
     """A ReplicaSet reports a pod as available only if that has been ready for minReadySeconds. Otherwise a rollout deletes
     old pods before the new ones serve."""
     count = get_status_count(write.new)
@@ -184,17 +184,18 @@ def _has_predecessor(write: Write, history: History) -> bool:
 
 
 @converged("pods", *REPLICA_CONTROLLERS.values(), source=SET_PAGE + "#how-a-replicaset-works")
-def replicas_are_reached(history: History) -> Finding:
+def replicas_are_reached(history: History) -> Check:
     """A ReplicaSet has as many active pods as replicas, unless it reports a failure, and its status counts those that are
     ready. Otherwise a lost pod is never replaced."""
 
-    def check(replica_set: Object) -> Finding:
+    def check(replica_set: Object) -> Check:
         pods = [*filter(is_active, history.objects.list_controlled("pods", uid(replica_set)))]
         if len(pods) != get_spec_replicas(replica_set) and not has(replica_set, "ReplicaFailure"):
-            return Violation(f"{get_spec_replicas(replica_set)} active pods", len(pods), replica_set)
+            code = "missing" if len(pods) < get_spec_replicas(replica_set) else "surplus"
+            return Mismatch(f"{get_spec_replicas(replica_set)} active pods", len(pods), replica_set, code=code)
         ready = sum(map(is_healthy, pods))
         count = get_status_count(replica_set, "readyReplicas")
-        return expect(count == ready, f"{ready} readyReplicas", count, replica_set)
+        return expect(count == ready, f"{ready} readyReplicas", count, replica_set, code="readyReplicas")
 
     return each_of(
         check(replica_set)
@@ -271,7 +272,7 @@ def _list_possible_caches(write: Write, history: History) -> list[list[Object]]:
 
 
 @on_rollout(source=PAGE + "#max-surge", monotone="replicasets")
-def surge_is_kept(write: Write, history: History) -> Finding:
+def surge_is_kept(write: Write, history: History) -> Check:
     """A Deployment enlarges its ReplicaSets to at most replicas + maxSurge together. Otherwise a rollout takes more capacity
     and quota than was planned."""
     total = get_spec_replicas(write.new)
@@ -290,7 +291,7 @@ def surge_is_kept(write: Write, history: History) -> Finding:
 
 
 @on_rollout(when=UPDATES, source=PAGE + "#max-unavailable")
-def old_pods_go_when_spare(write: Write, history: History) -> Finding:
+def old_pods_go_when_spare(write: Write, history: History) -> Check:
     """Unless it is scaled, a Deployment shrinks only ReplicaSets of old templates, and takes available pods from them only if
     replicas - maxUnavailable others stay. Otherwise a rollout interrupts the service."""
     if get_spec_replicas(write.new) >= get_spec_replicas(write.old):
@@ -300,7 +301,7 @@ def old_pods_go_when_spare(write: Write, history: History) -> Finding:
         for replica_set in history.objects.list_controlled("replicasets", controller(write.value))
     }
 
-    def check(deployment: Object, cache: list[Object]) -> Finding:
+    def check(deployment: Object, cache: list[Object]) -> Check:
         replicas = get_spec_replicas(deployment)
         latest = find_new_replica_set(deployment, cache)
         active = [*filter(get_spec_replicas, cache)]
@@ -332,7 +333,7 @@ def old_pods_go_when_spare(write: Write, history: History) -> Finding:
 
 
 @on_replicas(when=DELETES, needs=SCRIPT, source=PAGE + "#max-unavailable")
-def enough_stay_available(write: Write, history: History) -> Finding:
+def enough_stay_available(write: Write, history: History) -> Check:
     """A rolling update deletes a ready pod only if replicas - maxUnavailable others are available, as long as no pod fails
     meanwhile. Otherwise a rollout interrupts the service."""
     owner = controller(history.objects.get_by_uid("replicasets", controller(write.value)))
@@ -345,7 +346,7 @@ def enough_stay_available(write: Write, history: History) -> Finding:
 
 
 @on_rollout(reads=("deployments", "pods"), source=PAGE + "#recreate-deployment", monotone=("replicasets", "pods"))
-def recreated_after_the_end(write: Write, history: History) -> Finding:
+def recreated_after_the_end(write: Write, history: History) -> Check:
     """With the strategy Recreate, a ReplicaSet gets replicas only when all pods of other templates have terminated. Otherwise
     two versions run concurrently."""
     if (
@@ -366,7 +367,7 @@ def recreated_after_the_end(write: Write, history: History) -> Finding:
 
 
 @on_rollout(when=DELETES, reads=("deployments", "pods"), source=PAGE + "#clean-up-policy")
-def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
+def history_is_cleaned_up_safely(write: Write, history: History) -> Check:
     """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says. Otherwise
     pods are lost, or a rollback is impossible."""
     if not (versions := history.list_cached_versions("deployments", controller(write.value))):
@@ -374,10 +375,10 @@ def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
     known = {uid(pod) for pod in _list_unfinished_pods(history.oldest, [write.value])}
     pods = sum(is_active(pod) and uid(pod) in known for pod in _list_unfinished_pods(history.objects, [write.value]))
     if replicas := max(pods, min(map(get_spec_replicas, history.list_cached_versions("replicasets", uid(write.value))))):
-        return Violation("a ReplicaSet without replicas", replicas)
+        return Mismatch("a ReplicaSet without replicas", replicas)
     deleted = {uid(write.value), *find_own_deletions(write, history)}
 
-    def check(deployment: Object, cache: list[Object]) -> Finding:
+    def check(deployment: Object, cache: list[Object]) -> Check:
         kept = [replica_set for replica_set in cache if uid(replica_set) not in deleted and not is_deleted(replica_set)]
         old = len(kept) - 1 if find_new_replica_set(deployment, kept) else len(kept)
         least = deployment["spec"].get("revisionHistoryLimit", 10)
@@ -388,7 +389,7 @@ def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
 
 
 @on_rollout(when=CREATES, source=PAGE + "#paused")
-def paused_rollouts_rest(write: Write, history: History) -> Finding:
+def paused_rollouts_rest(write: Write, history: History) -> Check:
     """A Deployment creates no ReplicaSet for a template that it has had only while it was paused. Otherwise an unfinished
     change is rolled out."""
     versions = [
@@ -400,7 +401,7 @@ def paused_rollouts_rest(write: Write, history: History) -> Finding:
 
 
 @on_rollout(source=PAGE + "#min-ready-seconds")
-def new_pods_wait_as_specified(write: Write, history: History) -> Finding:
+def new_pods_wait_as_specified(write: Write, history: History) -> Check:
     """The ReplicaSet of a Deployment's template gets its minReadySeconds, by which pods count as available. Otherwise a rollout
     proceeds before new pods have proved themselves."""
     if get_spec_replicas(write.new) <= get_spec_replicas(write.old) and not write.creates:
@@ -415,11 +416,11 @@ def new_pods_wait_as_specified(write: Write, history: History) -> Finding:
 
 
 @converged("deployments", "replicasets", "pods", source=PAGE + "#complete-deployment")
-def rollouts_complete(history: History) -> Finding:
+def rollouts_complete(history: History) -> Check:
     """A Deployment has as many pods as replicas, all with its template, and its status says so, unless it is paused or waits
     for a pod. Otherwise a rollout is stuck without a cause."""
 
-    def check(deployment: Object) -> Finding:
+    def check(deployment: Object) -> Check:
         replica_sets = history.objects.list_controlled("replicasets", uid(deployment))
         latest = find_new_replica_set(deployment, replica_sets)
         pods = _list_unfinished_pods(history.objects, replica_sets)
@@ -434,14 +435,16 @@ def rollouts_complete(history: History) -> Finding:
             return None
         active = sum(map(is_active, pods))
         if not len(new) == active == get_spec_replicas(deployment):
-            return Violation(f"{get_spec_replicas(deployment)} pods, all of its template", f"{len(new)} of {active}", deployment)
+            return Mismatch(
+                f"{get_spec_replicas(deployment)} pods, all of its template", f"{len(new)} of {active}", deployment, code="pods"
+            )
         return check_status(deployment)
 
     return each_of(check(deployment) for deployment in history.objects.all("deployments") if not is_deleted(deployment))
 
 
-def check_status(workload: Object) -> Finding:
+def check_status(workload: Object) -> Check:
     """Expect that a workload reports all its replicas as available, for its latest specification."""
     expected = f"{get_spec_replicas(workload)} availableReplicas at generation {at(workload, 'metadata', 'generation') or 0}"
     got = f"{get_status_count(workload)} availableReplicas at generation {get_status_count(workload, 'observedGeneration')}"
-    return expect(got == expected, expected, got, workload)
+    return expect(got == expected, expected, got, workload, code="status")

@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.containers import LIFECYCLE, is_overdue, on_report
-from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, SCRIPT, Finding, Violation, expect
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, SCRIPT, Check, Mismatch, expect
 
 if TYPE_CHECKING:
     from kubeproof.impl.node.containers import Container
@@ -76,7 +76,7 @@ def _is_reported_truly(pod: Object, history: History) -> bool:
 
 
 @on_report(CONVERGED, source=f"{LIFECYCLE}#container-states")
-def pods_are_reported_truly(write: Write | None, history: History) -> Finding:
+def pods_are_reported_truly(write: Write | None, history: History) -> Check:
     """The phase of a pod and the states of its containers are those on its machine, in each report and in the end.
     Otherwise controllers act on a pod that does not exist."""
     if write and not write.request.path.endswith("/status"):
@@ -84,19 +84,19 @@ def pods_are_reported_truly(write: Write | None, history: History) -> Finding:
     pods = [write.value] if write else [pod for pod in history.objects.all("pods") if not has_ended(pod)]
     for pod in pods:
         if uid(pod) in history.machines[node_of(pod)].pods and not _is_reported_truly(pod, history):
-            return Violation("the status that it has on its machine", pod["status"], pod)
+            return Mismatch("the status that it has on its machine", pod["status"], pod)
     return True
 
 
 @on_report(needs=SCRIPT, source=f"{LIFECYCLE}#container-state-terminated")
-def ends_are_final(write: Write, _history: History) -> Finding:
+def ends_are_final(write: Write, _history: History) -> Check:
     """A container that has ended keeps its exit code and its times until it is restarted.
     Otherwise a failure policy reads the wrong code. A real kubelet replaces them if its runtime loses the container."""
     statuses = _index_statuses(write.value)
     ended = [(old, statuses[key]) for key, old in _index_statuses(write.old).items() if _get_termination(old)]
     for old, new in ended:
         if new["restartCount"] <= old["restartCount"] and _get_termination(new) != _get_termination(old):
-            return Violation(f"the end {_get_termination(old)} of {old['name']}", _get_termination(new))
+            return Mismatch(f"the end {_get_termination(old)} of {old['name']}", _get_termination(new))
     return True if ended else None
 
 
@@ -107,11 +107,11 @@ def _compute_probe_tolerance_s(spec: Object) -> float:
 
 
 @on_report()
-def containers_end_for_a_reason(write: Write, history: History) -> Finding:
+def containers_end_for_a_reason(write: Write, history: History) -> Check:
     """A container runs until its work is done, unless its pod ends, its image is replaced, or its probes keep failing.
     Otherwise its work is lost."""
     pod = write.value
-    finding: Finding = None
+    result: Check = None
     if is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
         return None
     before = _index_statuses(write.old)
@@ -126,17 +126,17 @@ def containers_end_for_a_reason(write: Write, history: History) -> Finding:
             is_done = lasted_s >= behaviour.ends_s and end["exitCode"] == behaviour.exit_code
             is_killed = old["image"] != spec["image"] or (not behaviour.is_alive and lasted_s > _compute_probe_tolerance_s(spec))
             if not (is_done or is_killed or (is_sidecar(spec) and has_ended(pod))):
-                return Violation(f"that {key} still runs", f"the exit code {end['exitCode']} after {lasted_s:g} s")
-            finding = True
-    return finding
+                return Mismatch(f"that {key} still runs", f"the exit code {end['exitCode']} after {lasted_s:g} s")
+            result = True
+    return result
 
 
 @on_report(source=f"{LIFECYCLE}#container-probes")
-def probes_come_first(write: Write, history: History) -> Finding:
+def probes_come_first(write: Write, history: History) -> Check:
     """A container counts as started and as ready only when its probes can have succeeded often enough since its last start.
     Otherwise it gets traffic too early."""
     specs = _index_specs(write.value)
-    finding: Finding = None
+    result: Check = None
     for key, status in _index_statuses(write.value).items():
         if since := at(status, "state", "running", "startedAt"):
             behaviour = history.machines[node_of(write.value)].behaviours(write.value, specs[key] | {"image": status["image"]})
@@ -153,34 +153,34 @@ def probes_come_first(write: Write, history: History) -> Finding:
             age_s = history.now - parse_epoch_seconds(since)
             for field, least_s in ("started", start_s), ("ready", ready_s):
                 if status[field]:
-                    finding = expect(age_s >= least_s, f"{key} {field} after {least_s:g} s", f"{age_s:g} s")
-                    if not finding:
-                        return finding
-    return finding
+                    result = expect(age_s >= least_s, f"{key} {field} after {least_s:g} s", f"{age_s:g} s")
+                    if not result:
+                        return result
+    return result
 
 
-def _check_node(node: Object, history: History) -> Finding:
+def _check_node(node: Object, history: History) -> Check:
     machine = history.machines[name(node)]
     wanted = {f"{resource}Pressure": f"{resource}Pressure" in machine.pressures for resource in ("Memory", "Disk", "PID")}
     for key, expected in (wanted | {"Ready": machine.is_ready}).items():
         if (status := condition(node, key).get("status")) != str(expected):
-            return Violation(f"{key}={expected}", status, node)
+            return Mismatch(f"{key}={expected}", status, node)
     return expect(node["status"]["allocatable"] == machine.capacity, str(machine.capacity), node["status"]["allocatable"], node)
 
 
 @on_report("nodes", "leases", CONVERGED, source="reference/node/node-status/#heartbeats")
-def heartbeats_are_true(write: Write | None, history: History) -> Finding:
+def heartbeats_are_true(write: Write | None, history: History) -> Check:
     """A node has the conditions and the capacity of its machine. Its Lease has the time of the last renewal, which is at most a
     quarter of its duration ago. A kubelet that is cut off writes nothing. Otherwise the wrong nodes are taken for dead."""
     if write is None:
         for key in history.machines:
             lease = history.objects.get("leases", key, "kube-node-lease")
             if not lease or history.now - _get_renew_time(lease) > lease["spec"]["leaseDurationSeconds"] / 4:
-                return Violation(f"a recent renewal of the Lease of {key}", at(lease, "spec", "renewTime"))
-        findings = (_check_node(node, history) for node in history.objects.all("nodes"))
-        return next((finding for finding in findings if not finding), True)
+                return Mismatch(f"a recent renewal of the Lease of {key}", at(lease, "spec", "renewTime"))
+        results = (_check_node(node, history) for node in history.objects.all("nodes"))
+        return next((result for result in results if not result), True)
     if history.machines[node_of(write.value) or name(write.value)].is_cut_off:
-        return Violation("no write of a kubelet that is cut off", "one")
+        return Mismatch("no write of a kubelet that is cut off", "one")
     if write.kind == "leases":
         return expect(abs(_get_renew_time(write.value) - history.now) < 1, "the present time", write.value["spec"]["renewTime"])
     return True if write.kind == "pods" else _check_node(write.value, history)

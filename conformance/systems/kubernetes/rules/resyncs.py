@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at, conditio
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Finding, Violation, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Check, Mismatch, on
 
 
 class Overdue(NamedTuple):
@@ -94,7 +94,7 @@ RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
 
 
 @on(RESYNC, needs=SCRIPT, source="concepts/architecture/controller/#controller-pattern")
-def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Finding:
+def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Check:
     """When all events are handled, reconciling an object again changes nothing, now or before its next timer, and no pending
     pod can be scheduled. A periodic pass or a backoff only needs its timer. As released, a budget may miss a change of its
     workload, the status of a DaemonSet one of its nodes, a StatefulSet one of its claims or revisions, and a restarted Job
@@ -106,5 +106,5 @@ def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Find
             continue
         else:
             sentence = sentences.compose_sentence(actor, [sentences.describe_object_change(change.old, change.new)])
-        return Violation("no change", f"one {after_s:g} s later: {sentence}" if after_s else f"one: {sentence}")
+        return Mismatch("no change", f"one {after_s:g} s later: {sentence}" if after_s else f"one: {sentence}")
     return True

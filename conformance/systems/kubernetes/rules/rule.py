@@ -4,12 +4,13 @@ A rule is one guarantee of Kubernetes, written as a function. `@on("pods", when=
 called with each matching write and the history up to it. `@converged(...)` declares a rule about the final state, once the
 controllers have nothing left to do. The function's name is the rule's id, and its docstring is shown to users.
 
-A rule returns a `Finding`: True if it holds, a `Violation` if not, and None if it does not apply.
+A rule returns a `Check`: True if it holds, a `Mismatch` if not, and None if it does not apply. A rule about the converged
+state may instead yield a check for each object. Commands turn each mismatch into a finding, so that none hides another.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any, Literal, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
@@ -60,41 +61,64 @@ class Outcome(NamedTuple):
     body: Any
 
 
-class Violation(NamedTuple):
+class Mismatch(NamedTuple):
     """A failed check: what the rule expected, and what it got. It is falsy. `about` defaults to the written object."""
 
     expected: str
     got: object
     about: Object | None = None
+    code: str = ""
+    """Tells the ways apart in which the rule can fail."""
+    related: Sequence[Object] = ()
+    """Further objects that are involved, such as the wrong pod of a workload."""
+    others: Sequence[Mismatch] = ()
+    """The further mismatches that `each_of` has combined with this one."""
 
     def __bool__(self) -> bool:
         return False
 
 
-Finding = Violation | Literal[True] | None
+Check = Mismatch | Literal[True] | None
 """True if a rule is kept, and None where it does not apply, so that a run which never tests it is noticed."""
 
 
-def expect(holds: object, expected: str, got: object, about: Object | None = None) -> Finding:
-    """Return True if the condition holds, and otherwise a Violation."""
-    return True if holds else Violation(expected, got, about)
+def expect(
+    holds: object, expected: str, got: object, about: Object | None = None, *, code: str = "", related: Sequence[Object] = ()
+) -> Check:
+    """Return True if the condition holds, and otherwise a Mismatch."""
+    return True if holds else Mismatch(expected, got, about, code, related)
 
 
-def any_of(findings: Iterable[Finding]) -> Finding:
+def any_of(results: Iterable[Check]) -> Check:
     """Return True if the rule holds in any of several possible cases, and otherwise the first violation, if there is one."""
     first = None
-    for finding in findings:
-        if finding:
+    for result in results:
+        if result:
             return True
         if first is None:
-            first = finding
+            first = result
     return first
 
 
-def each_of(findings: Iterable[Finding]) -> Finding:
-    """Combine the findings about several objects: return the first violation, else True if the rule applied, else None."""
-    applied = [finding for finding in findings if finding is not None]
-    return min(applied, key=bool, default=None)
+def each_of(results: Iterable[Check]) -> Check:
+    """Combine the checks of several objects: return all mismatches as one, else True if the rule applied, else None."""
+    combined: Check = None
+    mismatches: list[Mismatch] = []
+    for result in results:
+        if result:
+            combined = True
+        elif result is not None:
+            mismatches += list_mismatches(result)
+    if mismatches:
+        return mismatches[0]._replace(others=mismatches[1:])
+    return combined
+
+
+def list_mismatches(result: Check) -> list[Mismatch]:
+    """Return each mismatch of a check by itself."""
+    if not isinstance(result, Mismatch):
+        return []
+    return [result._replace(others=()), *result.others]
 
 
 class Rule(NamedTuple):
@@ -105,7 +129,7 @@ class Rule(NamedTuple):
     kind could excuse no violation, so that logs which lack some can still prove one.
     """
 
-    holds: Callable[[Any, History], Finding]
+    holds: Callable[[Any, History], Check]
     id: str
     sentence: str
     reason: str
@@ -126,10 +150,10 @@ def on(
     needs: Collection[str] = (),
     monotone: Collection[str] = (),
     source: str,
-) -> Callable[[Callable[[Any, History], Finding]], Rule]:
+) -> Callable[[Callable[[Any, History], Check]], Rule]:
     """Declare a rule that is checked after writes of these kinds. `source` is a URL, or a page below DOCS."""
 
-    def declare(holds: Callable[[Any, History], Finding]) -> Rule:
+    def declare(holds: Callable[[Any, History], Check]) -> Rule:
         sentence, otherwise, reason = " ".join((holds.__doc__ or "").split()).partition(" Otherwise")
         url = source if "://" in source else DOCS + source
         names = map(_to_tuple, (by, when, reads, needs, monotone))
@@ -138,12 +162,18 @@ def on(
     return declare
 
 
-def converged(*reads: str, needs: Collection[str] = (), source: str) -> Callable[[Callable[[History], Finding]], Rule]:
+def converged(
+    *reads: str, needs: Collection[str] = (), source: str
+) -> Callable[[Callable[[History], Check | Iterator[Check]]], Rule]:
     """Declare a rule about objects of some kinds that is checked when the cluster has converged."""
 
-    def declare(holds: Callable[[History], Finding]) -> Rule:
+    def declare(holds: Callable[[History], Check | Iterator[Check]]) -> Rule:
+        def check(_cause: object, history: History) -> Check:
+            result = holds(history)
+            return each_of(result) if isinstance(result, Iterator) else result
+
         rule = on(CONVERGED, reads=reads, needs=needs, source=source)(holds)  # type: ignore[arg-type]
-        return rule._replace(holds=lambda _, history: holds(history))
+        return rule._replace(holds=check)
 
     return declare
 

@@ -34,8 +34,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DEL
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CONFORM,
     SCRIPT,
-    Finding,
-    Violation,
+    Check,
+    Mismatch,
     converged,
     each_of,
     expect,
@@ -108,7 +108,7 @@ def _may_bind(claim: Object, volume: Object) -> bool:
 
 
 @on_binding(VOLUMES, by=(BINDER, SCHEDULER), reads=CLAIMS)
-def volumes_keep_their_claim(write: Write, history: History) -> Finding:
+def volumes_keep_their_claim(write: Write, history: History) -> Check:
     """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another, or to
     be recycled. Otherwise a pod gets the data of another."""
     old = get_claim_uid(write.old)
@@ -126,7 +126,7 @@ def volumes_keep_their_claim(write: Write, history: History) -> Finding:
 
 
 @on_binding(CLAIMS, by=BINDER, reads=VOLUMES)
-def claims_get_their_own_volume(write: Write, history: History) -> Finding:
+def claims_get_their_own_volume(write: Write, history: History) -> Check:
     """A claim is bound only to a volume that names it. Otherwise two claims share one volume."""
     volume = get_bound_volume(write.new)
     if not volume or get_bound_volume(write.old):
@@ -142,7 +142,7 @@ def _get_reclaim_policy(volume: Object | None) -> str:
 
 
 @on(VOLUMES, by=(BINDER, "pv-protection-controller", DRIVER), reads=CLAIMS, source=f"{PAGE}#reclaiming")
-def data_is_retained(write: Write, history: History) -> Finding:
+def data_is_retained(write: Write, history: History) -> Check:
     """A volume is released or removed only when its claim is deleted, and a controller deletes it only with policy Delete.
     Otherwise data is lost."""
     volume = write.value
@@ -151,7 +151,7 @@ def data_is_retained(write: Write, history: History) -> Finding:
     if write.deletes and all(
         _get_reclaim_policy(state.get(VOLUMES, name(volume), "")) != "Delete" for state in history.iter_fresh_states(VOLUMES)
     ):
-        return Violation("the reclaim policy Delete", _get_reclaim_policy(volume))
+        return Mismatch("the reclaim policy Delete", _get_reclaim_policy(volume))
     claim = history.objects.get_by_uid(CLAIMS, get_claim_uid(volume)) if get_claim_uid(volume) else None
     if claim is None:
         return True
@@ -171,7 +171,7 @@ def _uses(pod: Object, claim: Object) -> bool:
 
 
 @on(CLAIMS, by="pvc-protection-controller", reads="pods", source=f"{PAGE}#storage-object-in-use-protection", monotone="pods")
-def claims_in_use_stay(write: Write, history: History) -> Finding:
+def claims_in_use_stay(write: Write, history: History) -> Check:
     """A claim keeps its protection while a pod on a node uses it. Otherwise the volume is deleted under a running pod."""
     claim = write.value
     users = []
@@ -180,14 +180,14 @@ def claims_in_use_stay(write: Write, history: History) -> Finding:
     for state in history.iter_fresh_states("pods"):
         if not (users := [name(pod) for pod in state.list_naming("pods", claim) if _uses(pod, claim)]):
             return True
-    return Violation("no pod that uses it", ", ".join(users))
+    return Mismatch("no pod that uses it", ", ".join(users))
 
 
 @converged(CLAIMS, "pods", needs=CONFORM, source=f"{PAGE}#storage-object-in-use-protection")
-def unused_claims_are_released(history: History) -> Finding:
+def unused_claims_are_released(history: History) -> Check:
     """A deleted claim loses its protection once no pod names it. Otherwise it terminates for ever, and so does its namespace."""
 
-    def check(claim: Object) -> Finding:
+    def check(claim: Object) -> Check:
         is_used = any(name(claim) in list_claim_names(pod) for pod in history.objects.all("pods", namespace(claim)))
         is_held = is_deleted(claim) and PROTECTION in finalizers(claim)
         return expect(is_used or not is_held, "no protection without a pod", PROTECTION, claim)
@@ -201,11 +201,11 @@ def _waits_for_pod(claim: Object, history: History) -> bool:
 
 
 @converged(CLAIMS, VOLUMES, "storageclasses", needs=CONFORM, source=f"{PAGE}#binding")
-def claims_that_fit_are_bound(history: History) -> Finding:
+def claims_that_fit_are_bound(history: History) -> Check:
     """No claim is Pending while a free volume satisfies it, unless its class leaves the choice to the scheduler.
     Otherwise its pod never starts."""
 
-    def check(claim: Object, volume: Object) -> Finding:
+    def check(claim: Object, volume: Object) -> Check:
         named = claim["spec"].get("volumeName")
         is_free = get_claim_uid(volume) in ("", uid(claim)) and not is_deleted(volume)
         is_choosable = named == name(volume) if named else volume["spec"].get("claimRef") or not _waits_for_pod(claim, history)
@@ -217,11 +217,11 @@ def claims_that_fit_are_bound(history: History) -> Finding:
 
 
 @converged(CLAIMS, VOLUMES, needs=CONFORM, source=f"{PAGE}#phase")
-def volumes_report_their_phase(history: History) -> Finding:
+def volumes_report_their_phase(history: History) -> Check:
     """A volume is Available without a claim, Bound with one, and Released or Failed once that is removed. Otherwise it is
     never used, or never reclaimed."""
 
-    def check(volume: Object) -> Finding:
+    def check(volume: Object) -> Check:
         claim = history.objects.get_by_uid(CLAIMS, get_claim_uid(volume))
         if not get_claim_uid(volume):
             phases = ["Available"]
@@ -238,10 +238,10 @@ def volumes_report_their_phase(history: History) -> Finding:
 
 
 @converged(CLAIMS, "pods", "resourcequotas", needs=CONFORM, source="concepts/storage/ephemeral-volumes/")
-def ephemeral_volumes_get_claims(history: History) -> Finding:
+def ephemeral_volumes_get_claims(history: History) -> Check:
     """Each ephemeral volume of an active pod has a claim, unless a quota has run out. Otherwise the pod never starts."""
 
-    def check(pod: Object, volume: Object) -> Finding:
+    def check(pod: Object, volume: Object) -> Check:
         template = at(volume, "ephemeral", "volumeClaimTemplate")
         if not template or may_reject_claims(history.get_headroom(pod), [template]):
             return None
@@ -253,12 +253,12 @@ def ephemeral_volumes_get_claims(history: History) -> Finding:
 
 
 @converged(ATTACHMENTS, CLAIMS, "pods", "nodes", needs=CONFORM, source=f"{PAGE}#access-modes")
-def unused_volumes_are_detached(history: History) -> Finding:
+def unused_volumes_are_detached(history: History) -> Check:
     """A VolumeAttachment is deleted once its node is ready and has no pod with that volume. Otherwise no other node can use the
     volume."""
     objects = history.objects
 
-    def check(attachment: Object) -> Finding:
+    def check(attachment: Object) -> Check:
         volume = at(attachment, "spec", "source", "persistentVolumeName")
         node = objects.get("nodes", node_of(attachment), "")
         if not volume or not has(node, "Ready") or items(node, "status", "volumesInUse"):
@@ -273,7 +273,7 @@ def unused_volumes_are_detached(history: History) -> Finding:
 
 
 @converged(CLAIMS, VOLUMES, "storageclasses", needs=SCRIPT, source=f"{PAGE}#binding")
-def bindings_are_mutual(history: History) -> Finding:
+def bindings_are_mutual(history: History) -> Check:
     """A claim is Bound only while its volume names it. If its class waits for a pod, it gets no volume that it does not name
     while no scheduler runs. Otherwise its pod may never reach the volume."""
     objects = history.objects
@@ -282,15 +282,15 @@ def bindings_are_mutual(history: History) -> Finding:
             continue
         volume = objects.get(VOLUMES, get_bound_volume(claim))
         if get_claim_uid(volume) != uid(claim):
-            return Violation("a volume that names it", get_bound_volume(claim), claim)
+            return Mismatch("a volume that names it", get_bound_volume(claim), claim)
         waits = _waits_for_pod(claim, history)
         if waits and all(_get_annotation(value, "pv.kubernetes.io/bound-by-controller") for value in (claim, volume)):
-            return Violation("no volume before it has a pod", get_bound_volume(claim), claim)
+            return Mismatch("no volume before it has a pod", get_bound_volume(claim), claim)
     return True
 
 
 @on_disk(by=DRIVER, when=CREATES, reads=(CLAIMS, "storageclasses", "nodes"))
-def disks_suit_their_claim(write: Write, history: History) -> Finding:
+def disks_suit_their_claim(write: Write, history: History) -> Check:
     """The reference's provisioner creates one disk for a claim of its own class: as large as requested, and in a zone that the
     class allows. If the class waits for a pod, it is the zone of the selected node. Otherwise the disk is of no use."""
     volume = write.value
@@ -302,7 +302,7 @@ def disks_suit_their_claim(write: Write, history: History) -> Finding:
     selected = objects.get("nodes", _get_annotation(claim, "volume.kubernetes.io/selected-node"))
     is_in_node_zone = labels(selected).get(ZONE) == zone or storage_class["volumeBindingMode"] == "Immediate"
     if not is_in_node_zone or not all(zone in zones for zones in allowed):
-        return Violation("a zone that the class and the selected node allow", zone)
+        return Mismatch("a zone that the class and the selected node allow", zone)
     is_own = (
         storage_class["provisioner"] == DRIVER
         and storage_class["reclaimPolicy"] == _get_reclaim_policy(volume)
@@ -314,16 +314,16 @@ def disks_suit_their_claim(write: Write, history: History) -> Finding:
 
 
 @on_disk(by=(DRIVER, RESIZER), when=(UPDATES, DELETES), reads=ATTACHMENTS)
-def disks_are_changed_safely(write: Write, history: History) -> Finding:
+def disks_are_changed_safely(write: Write, history: History) -> Check:
     """The reference's driver changes only its own volumes. It never shrinks one, and deletes none that is attached.
     Otherwise data is lost."""
     if not write.deletes and write.actor != RESIZER:
         return None
     if (driver := at(write.old, "spec", "csi", "driver")) != DRIVER:
-        return Violation(f"a volume of {DRIVER}", driver)
+        return Mismatch(f"a volume of {DRIVER}", driver)
     for attachment in history.objects.all(ATTACHMENTS):
         if write.deletes and at(attachment, "spec", "source", "persistentVolumeName") == name(write.value):
-            return Violation("no attachment", name(attachment))
+            return Mismatch("no attachment", name(attachment))
     old = _get_capacity(write.old)
     new = _get_capacity(write.value)
     return expect(parse_amount(new) >= parse_amount(old), f"at least {old}", new)
@@ -335,7 +335,7 @@ def disks_are_changed_safely(write: Write, history: History) -> Finding:
     reads=VOLUMES,
     source=f"{PAGE}#expanding-persistent-volumes-claims",
 )
-def claims_have_their_capacity(write: Write, history: History) -> Finding:
+def claims_have_their_capacity(write: Write, history: History) -> Check:
     """A claim's status gets no more capacity than its volume has. Otherwise its pod counts on space that does not exist."""
     reported = _get_capacity(write.new, "status")
     if reported in (None, _get_capacity(write.old, "status")) or not get_bound_volume(write.new):
@@ -346,12 +346,12 @@ def claims_have_their_capacity(write: Write, history: History) -> Finding:
 
 
 @converged(CLAIMS, "storageclasses", needs=SCRIPT, source="concepts/storage/dynamic-provisioning/")
-def claims_are_provisioned(history: History) -> Finding:
+def claims_are_provisioned(history: History) -> Check:
     """A claim for one node gets a disk, if it is of a class of the reference's driver that does not wait for a pod.
     Otherwise its pod never starts."""
     for claim in history.objects.all(CLAIMS):
         storage_class = history.objects.get("storageclasses", _get_storage_class(claim)) or {}
         is_due = (storage_class.get("provisioner"), storage_class.get("volumeBindingMode")) == (DRIVER, "Immediate")
         if is_due and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and not get_bound_volume(claim):
-            return Violation("a volume", "none", claim)
+            return Mismatch("a volume", "none", claim)
     return True

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, REFERENCE, Finding
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, REFERENCE, Check
 from kubeproof.conformance.systems.kubernetes.simulation.broken import PropertyViolated, find_printed_id
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.cloud.cloud import Cloud, State
@@ -149,7 +149,7 @@ class Safety:
         self._times.append(write.time)
         self._note(self.checker.check_write(write, self.history), write)
 
-    def _note(self, findings: Mapping[str, Finding], write: Write | None = None) -> None:
+    def _note(self, findings: Mapping[str, Check], write: Write | None = None) -> None:
         for id_, finding in findings.items():
             if finding:
                 self.checked.add(find_printed_id(id_))

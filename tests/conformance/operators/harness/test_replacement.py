@@ -102,7 +102,7 @@ def test_the_rules_of_a_controller_check_its_replacement(plan, monkeypatch, is_p
     record = run(plan(["deployment-controller"], [{"patch": update}], setup=[make_workload("Deployment")]))
     assert {each.controller for each in record.writes if each.actor == OPERATOR} == {"deployment-controller"}
     assert {"surge_is_kept", "rollouts_complete"} <= record.checked_rules
-    assert {id_: each.involves_former_leader for id_, each in record.violated_rules.items()} == (
+    assert {id_: each.evidence[0].involves_former_leader for id_, each in record.violated_rules.items()} == (
         {"surge_is_kept": False} if is_planted else {}
     )
 
@@ -134,7 +134,7 @@ def test_the_violation_of_a_former_leader_is_marked(plan):
     operator = plan(["kube-scheduler"], [{"patch": make("Node", "v1", "node-1", unschedulable=False)}], setup=setup)
     record = run(operator, Fault("pause", 1, Point(1, "create", "pods/binding", "default/a", 1)))
     bound = [each.replica for each in record.writes if each.controller and each.new["spec"].get("nodeName")]
-    assert (bound[:2], record.violated_rules["capacity_is_kept"].involves_former_leader) == ([2, 1], True)
+    assert (bound[:2], record.violated_rules["capacity_is_kept"].evidence[0].involves_former_leader) == ([2, 1], True)
 
 
 @pytest.mark.long

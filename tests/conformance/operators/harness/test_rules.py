@@ -108,7 +108,7 @@ def meddled(snapshot, seed: int, rounds: int = 12) -> Cluster:
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_an_operator_that_writes_what_controllers_own_raises_no_alarm(snapshot, seed):
     cluster = meddled(snapshot, seed)
-    assert cluster.rules.violated == {}
+    assert cluster.rules.findings == []
     assert {
         "replicas_not_exceeded",
         "surge_is_kept",
@@ -121,7 +121,7 @@ def test_a_load_balancer_that_the_operator_leaks_is_found(snapshot):
     cluster = meddled(snapshot, 0, rounds=0)
     cluster.converge()
     cluster.start_request(merge(f"{CORE}/services/web", {"metadata": {"finalizers": None}}), Origin(OPERATOR, "patch"))
-    sentence = cluster.rules.violated["balancers_have_a_service"].sentence
+    sentence = next(finding.message for finding in cluster.rules.findings if finding.property == "balancers_have_a_service")
     assert sentence.startswith("operator updates Service default/web: ")
 
 
@@ -134,7 +134,7 @@ def test_a_revision_that_the_operator_has_taken_away_is_still_used(snapshot):
     cluster.converge()
     cluster.start_request(Request("DELETE", f"{CORE}/pods/db-1"), Origin(OPERATOR, "delete"))
     cluster.converge()
-    assert cluster.rules.violated == {}
+    assert cluster.rules.findings == []
 
 
 @pytest.mark.parametrize("is_planted", [False, True])

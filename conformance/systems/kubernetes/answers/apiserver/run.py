@@ -42,9 +42,9 @@ from kubeproof.conformance.systems.kubernetes.host.server import OWN, ReportingS
 from kubeproof.conformance.systems.kubernetes.objects.confidential import NEEDS_VALUES
 from kubeproof.conformance.systems.kubernetes.objects.fields import parse_epoch_seconds
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, load_all_rules, select_rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, load_all_rules, select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, Mismatch
 from kubeproof.impl.apiserver import messages, storage
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
@@ -117,7 +117,9 @@ class RunChecker(ComparingChecker):
         self._is_of_earlier_release = not options.admin_token_sha256
         access = Access(options.authorization, options.admin_token_sha256)
         self._lag_s = lag_s
-        self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S))
+        self._violations: dict[str, str] = {}
+        """The first violation of each rule that is not yet reported, as a sentence."""
+        self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S), self._note_mismatch)
         self.release = options.release or MIXED
         settings = Settings(release=self.release)
         self._server = ReportingServer(
@@ -168,12 +170,15 @@ class RunChecker(ComparingChecker):
         self.has_compared |= isinstance(event, Response | WatchEvent)
         self.events += 1
 
+    def _note_mismatch(self, rule: str, mismatch: Mismatch, cause: object) -> None:
+        self._violations.setdefault(rule, describe(mismatch, cause))
+
     def _report_violation(self, number: int) -> None:
         """Raise a pending rule violation. Compare the response first: if it differs, the writes are not the recorded server's."""
         line, _ = self._requests.pop(number)
-        if self._monitor.violations:
-            rule = next(iter(self._monitor.violations))
-            raise BrokenRule(rule, line, self._monitor.violations.pop(rule), self._lag_s)
+        if self._violations:
+            rule = next(iter(self._violations))
+            raise BrokenRule(rule, line, self._violations.pop(rule), self._lag_s)
 
     def _send(self, line: int, event: Request) -> None:
         sent = event.args

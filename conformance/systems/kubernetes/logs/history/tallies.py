@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import Flags, Hist
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS, Checker, describe, is_violated
-from kubeproof.conformance.systems.kubernetes.rules.rule import Rule, Violation
+from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch, Rule
 
 LAG_S = 5.0
 """The informer lag that is usually assumed."""
@@ -192,7 +192,7 @@ class Tallies:
         except MALFORMED_OBJECT_ERRORS:
             tally.skipped[MALFORMED] += 1
             return
-        if isinstance(finding, Violation):
+        if isinstance(finding, Mismatch):
             if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
                 tally.skipped["no audit log tells who has written, and when"] += 1
                 return
@@ -255,7 +255,7 @@ class Tallies:
             doubt = IN_FLIGHT  # In this order, the actor's other write may be the one that breaks the rule.
         return doubt
 
-    def _add_suspect(self, tally: Tally, violation: Violation, write: Write, place: int, doubt: str) -> None:
+    def _add_suspect(self, tally: Tally, violation: Mismatch, write: Write, place: int, doubt: str) -> None:
         suspects = tally.doubtful if doubt else tally.suspects
         if len(suspects) >= MAX_SUSPECTED:
             return

@@ -15,7 +15,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Rule
+from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     DRIVER,
     HOLD,
@@ -135,7 +135,7 @@ def _draw_changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
 def _forbid_lag(rule: Rule) -> Rule:
     """Return a stricter rule for scripts without faults, which assumes that the scheduler has observed all that the user did."""
 
-    def holds(cause: object, history: History) -> Finding:
+    def holds(cause: object, history: History) -> Check:
         last = max(number for number, write in enumerate(history.writes, 1) if write.actor == "user")
         return rule.holds(cause, replace(history, observed=last))
 

@@ -1,5 +1,7 @@
 """Each rule about devices holds in the life of a claim, and finds a mistake that is planted in it."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -55,7 +57,8 @@ MISTAKES = {
 
 
 def check(changes):
-    monitor = Monitor(CHECKER, History())
+    violations = {}
+    monitor = Monitor(CHECKER, History(), lambda rule, mismatch, _: violations.setdefault(rule, mismatch))
     stored = {}
     for actor, kind, name, fields in (*SETUP, *changes):
         metadata = {"name": name, "uid": f"{kind}-{name}"}
@@ -65,8 +68,7 @@ def check(changes):
         stored[kind, name] = (old or {"metadata": metadata}) | fields
         monitor.add(Write(actor, kind, old, stored[kind, name]))
     monitor.note(CHECKER.check_event(CONVERGED, None, monitor.history), None)
-    assert not monitor.unchecked
-    return monitor
+    return SimpleNamespace(checked=monitor.checked, violations=violations)
 
 
 def test_all_rules_hold_in_the_life_of_a_claim():
