@@ -161,11 +161,12 @@ def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], 
     if invariants and not workloads:
         raise invariants[0].make_error("expected `workloads` for an invariant to be about")
     profiles = workloads.profiles if workloads else ()
+    recovering = LIMITS if profiles or omitted else (API_WRITES, LEADER)
     return Question(
         plane,
         _read_kinds(given, plane),
         tuple(read_scripted(plane, name, steps) for name, steps in given.stories.items()),
-        required or dict.fromkeys(LIMITS if profiles or omitted else (API_WRITES, LEADER), inf),
+        required | {name: inf for name in recovering if name not in required},
         workloads,
         profiles,
         invariants,

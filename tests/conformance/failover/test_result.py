@@ -186,7 +186,7 @@ def test_which_layouts_survive_a_site(tmp_path, keys, verdict):
 @pytest.mark.parametrize(("users", "verdict"), [([], "violated"), ([MANAGER], "holds")])
 def test_pods_leave_their_services_if_only_the_kubelets_lose_the_api(tmp_path, users, verdict):
     keys = {"endpoint": BALANCER | {"used-by": users}, "story": [{"lose": "endpoint"}], "require": {"pods-replaced": "1m"}}
-    assert check(tmp_path, [make_workload()], **keys)[0].verdict == verdict
+    assert check(tmp_path, [make_workload()], **keys)[0].details.properties["pods-replaced"] == verdict
 
 
 @pytest.mark.parametrize(("endpoint", "target"), [("single", "cp-1"), ("balancer", "endpoint")])
@@ -221,7 +221,14 @@ def test_a_new_leader_starts_the_toleration_anew(tmp_path):
 
 def test_pods_run_on_without_a_control_plane(tmp_path):
     [result] = check(tmp_path, [make_workload()], story=[{"lose": "control-plane"}], require={"pods-replaced": "1s"})
-    assert (result.verdict, result.details.times[WEB].worst, result.details.times["api-writes"].worst) == ("holds", 0, None)
+    assert result.details.properties == {"api-writes": "violated", "leader": "violated", "pods-replaced": "holds"}
+    assert (result.details.times[WEB].worst, result.details.times["api-writes"].worst) == (0, None)
+
+
+@pytest.mark.parametrize("limits", [{}, {"leader": "1h"}, {"api-writes": "1h"}])
+def test_a_limit_adds_to_the_demand_that_everything_recovers(tmp_path, limits):
+    [result] = check(tmp_path, story=[{"lose": "endpoint"}], require=limits)
+    assert (result.verdict, result.property) == ("violated", "api-writes")
 
 
 @pytest.mark.long
