@@ -15,9 +15,10 @@ from kubeproof.conformance.cli.output import Report, split_job
 from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.outages import LEGEND, explain_outages, list_rows, tabulate_outages
 from kubeproof.conformance.report.results import format_result, format_verdict, make_printable
+from kubeproof.conformance.run.decision import Account, account_for, decide
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
@@ -58,8 +59,10 @@ def _print_cluster(results: Sequence[Result], report: Report, *, verbose: bool) 
     checked = [report.apply_requirements(result) for result in results if isinstance(result.details, FailoverDetails)]
     others = [result for result in results if not isinstance(result.details, FailoverDetails)]
     if rows := list_rows(checked):
-        verdicts = {result.verdict for result in (*checked, *others)}
-        verdict = next(verdict for verdict in (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS) if verdict in verdicts)
+        account = Account()
+        for result in (*checked, *others):
+            account.extend(account_for(result, result.subject))
+        verdict = decide(account).verdict
         names = dict.fromkeys(name for row in rows for name, own in (row.properties or {}).items() if own is verdict)
         seconds = sum(result.seconds for result in checked)
         figures = f"{format_count(len(rows), 'failure')}, Kubernetes {rows[0].release}, {seconds:.2f} s"

@@ -18,13 +18,16 @@ from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import add_report_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.timing import format_timing
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
+from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.election.failover_time import Failure
 
+ONE_LEADER = "one_leader"
 RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
 """Whether a component releases its Lease when it exits (impl/release.py, MANAGERS_RELEASE_LEASES)."""
 
@@ -73,10 +76,11 @@ def failover_time(
         }
         failures = _tabulate(analyze_failures(timing, ratio))
         details = TimingDetails(failures, float(compute_survivable_outage(timing, ratio)), components)
-        if overlaps := list(_describe_overlaps(components)):
-            message = f"two leaders are possible after: {'; '.join(overlaps)}"
-            return Result(subject, "timing", Verdict.VIOLATED, "one_leader", message, details=details)
-        return Result(subject, "timing", Verdict.HOLDS, None, "two leaders are possible only after a pause", details=details)
+        findings = [*_find_overlaps(components)]
+        message = "two leaders are possible only after a pause"
+        if findings:
+            message = f"two leaders are possible after: {'; '.join(finding.message for finding in findings)}"
+        return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
     return report.check_all("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], check_timing, format_timing)
 
@@ -88,10 +92,10 @@ def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
     }
 
 
-def _describe_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[str]:
+def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
     for component, failures in components.items():
         if unsafe := [name for name, times in failures.items() if times.together is not None and name != "pause"]:
-            yield f"{', '.join(unsafe)} ({component})"
+            yield Finding(ONE_LEADER, f"{', '.join(unsafe)} ({component})", objects=(component,))
 
 
 def _parse_ratio(text: str) -> Fraction:

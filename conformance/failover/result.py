@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from math import ceil, inf
 from statistics import median
+from typing import NamedTuple
 
 from kubeproof.conformance.failover.bounds import Bounds
 from kubeproof.conformance.failover.caveats import doubt_times, list_assumptions, list_notes
@@ -32,10 +33,12 @@ from kubeproof.conformance.failover.reading import API_WRITES, PODS_REPLACED, Qu
 from kubeproof.conformance.failover.simulation import Goal, Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.stories import Manner, Story
 from kubeproof.conformance.failover.workloads import Loss
+from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
 from kubeproof.conformance.run.details.failover import Excess, FailoverDetails, Outage, OutageTimes
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import SEVERITY
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 KIND = "failover"
@@ -48,6 +51,24 @@ NAMED_MAX = 3
 AGREEMENT_S = 2.0
 Outages = dict[str, list[Period]]
 """What one simulation has observed of each measure."""
+
+
+class _Objection(NamedTuple):
+    """Why a limit or an invariant may not hold. It is a finding unless it has a kind of `gap`."""
+
+    property: str
+    gap: GapKind | None
+    measures: list[str]
+    cause: str
+    fix: str | None = None
+
+    def make_account(self) -> Account:
+        if self.gap:
+            return Account(gaps=[Gap(self.gap, self.cause, (self.property,))])
+        return Account(findings=[Finding(self.property, self.cause, objects=tuple(self.measures))])
+
+    def describe(self) -> Excess:
+        return Excess(self.property, decide(self.make_account()).verdict, self.measures, self.cause, self.fix)
 
 
 def check_failover(
@@ -64,13 +85,12 @@ def check_failover(
             limits.check()
             results.append(checker.check(subject, failure))
     except LimitReached as limit:
-        return [
-            *results,
-            Result(subject, KIND, Verdict.UNKNOWN, message=f"{limit} after {format_count(len(results), 'failure')}"),
-        ]
+        gap = Gap(GapKind.LIMIT, f"{limit} after {format_count(len(results), 'failure')}")
+        return [*results, report_gap(subject, KIND, gap)]
     for kind in question.kinds:
         if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
-            results.append(Result(subject, KIND, Verdict.UNKNOWN, message=f"this cluster can have no failure `{kind.name}`"))
+            gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{kind.name}`")
+            results.append(report_gap(subject, KIND, gap))
     return results
 
 
@@ -94,30 +114,28 @@ class Checker:
         # Once more than half of the runs agree, the others cannot move the median away from them.
         while len(runs) < seeds and not (2 * len(runs) > seeds and _agree(runs)):
             runs.append(self.observe(failure, failure.story, len(runs)))
-        excesses = [*self._list_excesses(failure, [*measures.values()], runs), *self._check_invariants(failure, measures)]
-        excesses.sort(key=lambda excess: -SEVERITY.index(excess.verdict))
-        names = [*question.limits, *[invariant.name for invariant in question.invariants]]
-        properties = dict.fromkeys(names, Verdict.UNKNOWN if question.unmodelled else Verdict.HOLDS)
-        properties |= {excess.property: excess.verdict for excess in reversed(excesses)}
-        verdict = max(properties.values(), key=SEVERITY.index)
-        message = excesses[0].cause if excesses else "all recovers within the limits"
-        if question.unmodelled and verdict is Verdict.UNKNOWN:
-            message = shortened(f"not modelled: {'; '.join(question.unmodelled)}")
+        objections = [*self._check_limits(failure, [*measures.values()], runs), *self._check_invariants(failure, measures)]
+        objections.sort(key=lambda objection: objection.gap is not None)
+        account = Account(checked=[*question.limits, *[invariant.name for invariant in question.invariants]])
+        if question.unmodelled:
+            account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(question.unmodelled)}")))
+        for objection in objections:
+            account.extend(objection.make_account())
+        decision = decide(account)
         objects = question.workloads.problem.objects if question.workloads else ()
         read_chance = _find_read_chance(question.plane, failure.story, measures.values())
         details = FailoverDetails(
             failure=failure.name,
             release=question.plane.version.label,
             times={name: _summarize(question, measure, runs, read_chance) for name, measure in measures.items()},
-            excesses=excesses,
+            excesses=[objection.describe() for objection in objections],
             notes=[*list_notes(question, failure, measures)],
             hazards=[*list_hazards(question.plane, objects, failure.story)],
             assumptions_made=[*list_assumptions(question)],
             not_modelled=[*question.unmodelled, *question.omitted],
-            properties=properties,
         )
-        violated = excesses[0].property if verdict is Verdict.VIOLATED else None
-        return Result(subject, KIND, verdict, violated, f"{failure.name}: {message}", time.perf_counter() - started, details)
+        message = f"{failure.name}: {_describe_decision(decision)}"
+        return decision.make_result(subject, KIND, details, message=message, seconds=time.perf_counter() - started)
 
     def observe(self, failure: Failure, story: Story, seed: int, *, is_unlucky: bool = False) -> Outages:
         """Return the outages of a simulation, for each measure that recovers."""
@@ -147,7 +165,7 @@ class Checker:
                 outages[measure.name] = observe(self._question, measure, self._observations[key], is_unlucky=is_unlucky)
         return outages
 
-    def _list_excesses(self, failure: Failure, measures: Sequence[Measure], runs: Sequence[Outages]) -> Iterator[Excess]:
+    def _check_limits(self, failure: Failure, measures: Sequence[Measure], runs: Sequence[Outages]) -> Iterator[_Objection]:
         question = self._question
         for name, limit in question.limits.items():
             own = [measure for measure in measures if measure.limit == name]
@@ -157,21 +175,21 @@ class Checker:
                 if exceeds(measure.worst.length, limit):
                     causes.setdefault((measure.worst.end == inf, measure.worst.cause), []).append(measure)
                 elif measure.doubt:
-                    yield Excess(name, Verdict.UNKNOWN, [measure.name], f"{measure.name} has no bound: {measure.doubt}")
+                    yield _Objection(name, GapKind.UNSETTLED, [measure.name], f"{measure.name} has no bound: {measure.doubt}")
                 elif limit < inf and (doubt := doubt_times(question, measure)):
-                    yield Excess(name, Verdict.UNKNOWN, [measure.name], f"{measure.name} may take longer: {doubt}")
+                    yield _Objection(name, GapKind.UNSETTLED, [measure.name], f"{measure.name} may take longer: {doubt}")
                 elif observed > measure.worst.length:
                     cause = f"a simulation has exceeded the bound of {measure.name}; please report that"
-                    yield Excess(name, Verdict.UNKNOWN, [measure.name], cause)
+                    yield _Objection(name, GapKind.UNSETTLED, [measure.name], cause)
             for group in causes.values():
                 yield self._explain(failure, group, runs)
             if name == PODS_REPLACED and question.omitted:
-                yield Excess(name, Verdict.UNKNOWN, [], shortened(f"not timed: {'; '.join(question.omitted)}"))
+                yield _Objection(name, GapKind.UNREAD, [], shortened(f"not timed: {'; '.join(question.omitted)}"))
             elif not own:
-                yield Excess(name, Verdict.UNKNOWN, [], "no workload has pods to replace: name some in `workloads`")
+                yield _Objection(name, GapKind.UNREAD, [], "no workload has pods to replace: name some in `workloads`")
 
-    def _explain(self, failure: Failure, group: Sequence[Measure], runs: Sequence[Outages]) -> Excess:
-        """Decide and explain the excess of some bounds that have the same cause."""
+    def _explain(self, failure: Failure, group: Sequence[Measure], runs: Sequence[Outages]) -> _Objection:
+        """Confirm and explain the excess of some bounds that have the same cause."""
         question = self._question
         longest = max(group, key=lambda measure: measure.worst.length)
         limit = question.limits[longest.limit]
@@ -187,7 +205,7 @@ class Checker:
             extent += f", unluckiest simulation: {format_seconds(observed)})" if observed else ")"
         cause = f"{_describe_lack(longest.limit, names)} {extent}: {longest.worst.cause}"
         fix = None if question.unmodelled and not is_certain else find_fix(question, failure, group, self._limits)
-        return Excess(longest.limit, Verdict.VIOLATED if is_certain else Verdict.UNKNOWN, names, cause, fix)
+        return _Objection(longest.limit, None if is_certain else GapKind.UNSETTLED, names, cause, fix)
 
     def _find_witness(self, failure: Failure, story: Story, names: Sequence[str], runs: Sequence[Outages], limit: float) -> float:
         """Return the longest simulated outage. Until that exceeds the limit, try unlucky runs of the worst variant."""
@@ -202,7 +220,7 @@ class Checker:
                 break
         return longest
 
-    def _check_invariants(self, failure: Failure, measures: dict[str, Measure]) -> Iterator[Excess]:
+    def _check_invariants(self, failure: Failure, measures: dict[str, Measure]) -> Iterator[_Objection]:
         """Search the states that follow the loss of nodes and of leaders. Without a loss, controllers have nothing to do."""
         question = self._question
         if not question.invariants or not question.workloads:
@@ -221,15 +239,25 @@ class Checker:
         is_covered &= not (shortages and question.plane.fencing is not None) and not question.omitted
         returns = any(shortage.fault not in dead for shortage in shortages)
         for invariant in question.invariants:
-            verdict = outcome.properties.get(invariant.name, Verdict.UNKNOWN)
+            verdict = outcome.properties.get(invariant.name)
             if not is_covered or (returns and not invariant.is_eventual and invariant.may_read("status")):
                 cause = f"the search for {invariant.name} does not cover nodes that return, fencing, or stopped evictions"
-                yield Excess(invariant.name, Verdict.UNKNOWN, [], cause)
+                yield _Objection(invariant.name, GapKind.UNREAD, [], cause)
             elif verdict is Verdict.VIOLATED:
                 cause = f"{invariant.name} can be false; `kubeproof manifests --event {outcome.event}` prints the steps"
-                yield Excess(invariant.name, verdict, [], cause)
-            elif verdict is Verdict.UNKNOWN:
-                yield Excess(invariant.name, verdict, [], f"{invariant.name} is undecided: {'; '.join(outcome.reasons)}")
+                yield _Objection(invariant.name, None, [], cause)
+            elif verdict is not Verdict.HOLDS:
+                cause = f"{invariant.name} is undecided: {'; '.join(outcome.reasons)}"
+                yield _Objection(invariant.name, GapKind.LIMIT, [], cause)
+
+
+def _describe_decision(decision: Decision) -> str:
+    """Return the main reason. The others are below the table."""
+    if decision.violations:
+        return decision.violations[0].message
+    if decision.gaps:
+        return decision.gaps[0].reason
+    return "all recovers within the limits"
 
 
 def _agree(runs: Sequence[Outages]) -> bool:
