@@ -155,6 +155,7 @@ class Link:
 
         The upper actions `omits` never happen. Every lower action can.
         """
+        self._reject_partly_proven_guards()
         self._inherit_axioms_and_initial_states()
         self._require_exhaustive_cases([self._renaming.prefix + name for name in for_cases])
         self._own = list(self.product.properties.values())
@@ -173,6 +174,17 @@ class Link:
     def list_proven_guards(self) -> list[str]:
         """Return the upper guards ("action.guard") that the link proves."""
         return list(dict.fromkeys(f"{step.upper.name}.{guard}" for step in self.steps if step.upper for guard in step.proves))
+
+    def _reject_partly_proven_guards(self) -> None:
+        """Reject a guard that one joint step proves and another assumes, since it would be listed as proven."""
+        proven = self.list_proven_guards()
+        for step in self.steps:
+            if step.upper is None:
+                continue
+            for label in step.upper.guards:
+                guard = f"{step.upper.name}.{label}"
+                if guard in proven and label not in step.proves:
+                    raise LanguageError(f"{step.name} assumes {guard}, which another step proves: add it to `proves`")
 
     def _add_property(self, added: Property) -> None:
         if added.name in self.product.properties:

@@ -85,6 +85,12 @@ def build_link(mistake: str = "") -> Link:
         if mistake == "update":
             do.remove(sold, d, n)
 
+    def bypass(do: Joint, d: Desk, t: Ticket) -> None:
+        do.above(sell, d=d, t=t)
+
+    if mistake == "partly proven":
+        link.step(bypass)
+
     @link.product.invariant
     def same(d: Desk, t: Ticket) -> Formula:
         return iff(sold(d, t), link.below.issued(d, t))
@@ -119,6 +125,7 @@ def test_each_mistake_fails_its_obligation(mistake: str, refuted: list[str]) -> 
         ("shared state", "only rigid symbols"),
         ("sort", "expected sort ticket"),
         ("name", "has no guard sell.twice"),
+        ("partly proven", "bypass assumes sell.once"),
         ("witness", "is no witness"),
         ("update", "only the history variables"),
     ],
