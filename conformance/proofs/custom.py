@@ -14,21 +14,32 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from copy import copy
 from dataclasses import replace
 from itertools import filterfalse, groupby
 
 from kubeproof.conformance.proofs import narration
+from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.custom_file import SpecificationFile, import_specification, is_file_name
 from kubeproof.conformance.proofs.mutants import check_mutants, check_shipped_mutants
-from kubeproof.conformance.proofs.prove import check_controls, make_proof_details, prove, prove_loaded
-from kubeproof.conformance.proofs.work import ASSUMPTIONS, EVERY_ACTION, SOLVER, WITNESS_S, Control, ProofOptions, list_controls
+from kubeproof.conformance.proofs.prove import attempt_proofs, check_controls, make_proof_details, prove
+from kubeproof.conformance.proofs.work import (
+    ASSUMPTIONS,
+    EVERY_ACTION,
+    NO_OUTCOME,
+    SOLVER,
+    WITNESS_S,
+    Control,
+    ProofOptions,
+    list_controls,
+    make_gap,
+)
+from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
+from kubeproof.conformance.run.details.proof import MutantDetails
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.properties import set_only_property
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.executor import Executor, InProcess
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses, ReadersDisagree
 from kubeproof.models.logic.deadline import limit_time
@@ -38,13 +49,13 @@ from kubeproof.models.logic.mistakes import Mistake, find_unwritten, require_ele
 from kubeproof.models.logic.obligations import AXIOM, names_below, names_for, obligation
 from kubeproof.models.logic.pictures import describe_lasso
 from kubeproof.models.logic.premises import deny_premises
-from kubeproof.models.logic.reachable import NeverTaken, Search, Violation, find_violation
+from kubeproof.models.logic.reachable import NeverTaken, Search, ViolatingRun, find_violation
 from kubeproof.models.logic.satisfiable import Run
 from kubeproof.models.logic.satisfiable import run as run_script
 from kubeproof.models.logic.source import SourceWriter
 from kubeproof.models.logic.specification import Mutant, Property, Specification
 from kubeproof.models.logic.strengthening import strengthen
-from kubeproof.models.logic.teeth import Breaker, Change, Finding
+from kubeproof.models.logic.teeth import Breaker, Change, ChangeOutcome
 from kubeproof.models.logic.theorems import Part, Theorem
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.logic.unrolling import list_sizes
@@ -91,13 +102,9 @@ def prove_file(name: str, wanted: str | None, how: ProofOptions, limits: Limits)
         with limit_time(limits.check_time), import_specification(name) as file:
             return _Proof(name, file, _disable_caches(how), limits).run(wanted)
     except LimitReached as limit:
-        return [Result(name, "proof", Verdict.UNKNOWN, message=str(limit), details=make_proof_details(name, 0, 0))]
+        return [report_gap(name, "proof", make_gap(limit), make_proof_details(name, 0, 0))]
     except InvalidInput as error:
-        return [
-            Result(
-                name, "proof", Verdict.INVALID, message=str(error), details=make_proof_details(name, 0, 0) | _locate_error(error)
-            )
-        ]
+        return [error.make_result(name, "proof", make_proof_details(name, 0, 0) | _locate_error(error))]
 
 
 def _check_mutants_of_file(name: str, how: ProofOptions, limits: Limits) -> list[Result]:
@@ -105,11 +112,11 @@ def _check_mutants_of_file(name: str, how: ProofOptions, limits: Limits) -> list
         with limit_time(limits.check_time), import_specification(name) as file:
             return [*check_mutants({file.spec.name: _prepare(file.spec)}, _disable_caches(how), limits)]
     except LimitReached as limit:
-        details = MutantDetails(name, Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
-        return [Result(name, "mutant", Verdict.UNKNOWN, message=str(limit), details=details)]
+        details = MutantDetails(name, expected=Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
+        return [report_gap(name, "mutant", make_gap(limit), details)]
     except InvalidInput as error:
-        details = MutantDetails(name, Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
-        return [Result(name, "mutant", Verdict.INVALID, message=str(error), details=details | _locate_error(error))]
+        details = MutantDetails(name, expected=Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
+        return [error.make_result(name, "mutant", details | _locate_error(error))]
 
 
 def _disable_caches(how: ProofOptions) -> ProofOptions:
@@ -159,12 +166,12 @@ class _Proof:
         self._premises = {name: [*deny_premises(file.spec, each)] for name, each in file.spec.properties.items()}
         self._forbidden = {name: mutant for name, mutant in file.spec.mutants.items() if mutant.forbidden}
         self._search = Search(file.spec, limits.check)
-        self._violations: dict[str, Violation] = {}
+        self._violations: dict[str, ViolatingRun] = {}
         self._lassos: dict[str, Lasso] = {}
-        self._attempts: dict[str, Result] = {}
-        """The best result of the prover for each property and theorem."""
-        self._controls: dict[Control, Result] = {}
-        self._findings: dict[str, Finding] = {}
+        self._attempts: dict[str, Attempt] = {}
+        """The best attempt of the prover at each property and theorem."""
+        self._controls: dict[Control, Attempt] = {}
+        self._outcomes: dict[str, ChangeOutcome] = {}
         """The outcome of each run that must be impossible."""
         self._doubts: dict[str, str] = {}
         """Why the proof of a property or theorem would say nothing."""
@@ -181,15 +188,14 @@ class _Proof:
         except (LimitReached, TimeoutError) as limit:
             self._stopped_by = str(limit)
         # A witness may have the name of a property, so these are lists.
-        claims = [(name, self._conclude(each, is_alone=wanted is not None)) for name, each in self._spec.properties.items()]
-        claims += [(name, self._conclude_theorem(each)) for name, each in self._spec.theorems.items()]
-        checks = [(name, self._conclude_forbidden(mutant)) for name, mutant in self._forbidden.items()]
+        claims = [self._assess_property(each, is_alone=wanted is not None) for each in self._spec.properties.values()]
+        claims += map(self._assess_theorem, self._spec.theorems.values())
+        checks = [(name, self._assess_forbidden(mutant).conclude(self._subject)) for name, mutant in self._forbidden.items()]
         if not self._has_violation() or any(control.name == wanted for control in controls):
             checks += [(control.name, self._conclude_control(control)) for control in controls]
-        shown = [(name, result) for name, result in claims if wanted in (None, name)]
+        shown = [claim.conclude(self._subject) for claim in claims if wanted in (None, claim.name)]
         # A property that is asked for alone still must not pass vacuously.
-        shown += [(name, result) for name, result in checks if wanted in (None, name) or result.verdict is not Verdict.HOLDS]
-        return [set_only_property(replace(result, subject=f"{self._subject} {name}"), name) for name, result in shown]
+        return shown + [result for name, result in checks if wanted in (None, name) or result.verdict is not Verdict.HOLDS]
 
     def _decide(self) -> None:
         """Do the work. All that casts doubt on a proof comes before it, so that a limit cannot leave it out."""
@@ -221,8 +227,8 @@ class _Proof:
                 self._doubts[name] = f"{relation.name} is never true: it starts empty, and no action adds to it"
         breaker = Breaker({self._spec.name: self._spec})
         for name, mutant in self._forbidden.items():
-            self._findings[name] = breaker(Change(self._spec.name, name))
-            if self._conclude_forbidden(mutant).verdict is not Verdict.HOLDS:
+            self._outcomes[name] = breaker(Change(self._spec.name, name))
+            if not self._assess_forbidden(mutant).holds:
                 self._doubts[mutant.breaks] = f"its formula may say less than its sentence: see {name}"
         for lemma in self._spec.theorems.values():
             if lemma.part is not None and (doubt := self._check_part(lemma.part)):
@@ -264,7 +270,7 @@ class _Proof:
         return bool(self._lassos) or not self._violations.keys().isdisjoint(self._spec.properties)
 
     def _is_proven(self, name: str) -> bool:
-        return name in self._attempts and self._attempts[name].verdict is Verdict.HOLDS
+        return name in self._attempts and self._attempts[name].holds
 
     def _list_open(self) -> dict[str, Property]:
         """Return the properties that are neither proven nor violated."""
@@ -288,12 +294,11 @@ class _Proof:
                 if lasso is not None:
                     self._lassos[name] = lasso
 
-    def _prove(self, spec: Specification, executor: Executor) -> dict[str, Result]:
+    def _prove(self, spec: Specification, executor: Executor) -> dict[str, Attempt]:
         self._limits.check()
-        results = prove_loaded(
-            {spec.name: _prepare(spec)}, None, replace(self._how, executor=executor), self._limits, with_controls=False
-        )
-        return {result.subject.removeprefix(f"{spec.name} "): result for result in results}
+        how = replace(self._how, executor=executor)
+        attempts = attempt_proofs({spec.name: _prepare(spec)}, None, how, self._limits, with_controls=False)
+        return {attempt.name: attempt for _, attempt in attempts}
 
     def _strengthen(self) -> None:
         """Guess invariants that make the undecided properties inductive, and prove each guess.
@@ -326,39 +331,38 @@ class _Proof:
 
     def _confirm(self, guess: Specification, clauses: list[Property]) -> None:
         """Prove a guess for any number of elements. Raises Mistake if that proves an action to be never enabled."""
-        results = self._prove(guess, InProcess())  # The processor time of workers would not count for the share.
+        attempts = self._prove(guess, InProcess())  # The processor time of workers would not count for the share.
         source = SourceWriter(self._spec, self._file.namespace).write(clauses)
         for name in [*self._list_open(), *filterfalse(self._is_proven, self._spec.theorems)]:
-            if name not in results or results[name].verdict is not Verdict.HOLDS:
+            if name not in attempts or not attempts[name].holds:
                 continue
             if name in self._nevers:
                 problem = "its guards hold in no reachable state, so the proof says nothing about it"
                 raise Mistake(f"action {name.removeprefix(NEVER)}", problem)
-            self._attempts[name] = results[name]
+            attempt = self._attempts[name] = attempts[name]
             if clauses:
-                message = f"proven only with invariants that the file lacks: {', '.join(clause.name for clause in clauses)}"
-                results[name].get_details(ProofDetails).strengthening = source
-                self._attempts[name] = replace(results[name], message=message)
+                names = ", ".join(clause.name for clause in clauses)
+                attempt.remark = f"proven only with invariants that the file lacks: {names}"
+                attempt.details.strengthening = source
 
-    def _describe_attempt(self, target: Property | Theorem) -> Result:
-        """Return a copy of the prover's result, whose details the caller completes."""
-        attempt = self._attempts.get(target.name, self._make_result(Verdict.UNKNOWN, self._stopped_by))
-        details = copy(attempt.get_details(ProofDetails))
-        details.sentence = target.sentence
-        details.source = target.source
-        details.counterexample = None
-        if attempt.verdict is Verdict.HOLDS:
-            return replace(attempt, details=details)
-        return replace(attempt, verdict=Verdict.UNKNOWN, property=None, details=details)
+    def _resume_attempt(self, target: Property | Theorem) -> Attempt:
+        """Return a copy of the prover's attempt, which the caller completes. A failed induction refutes nothing."""
+        attempt = (self._attempts.get(target.name) or self._make_unfinished(target.name)).doubt_findings()
+        attempt.details.sentence = target.sentence
+        attempt.details.source = target.source
+        attempt.details.counterexample = None
+        return attempt
 
-    def _conclude(self, target: Property, *, is_alone: bool) -> Result:
-        attempt = self._describe_attempt(target)
+    def _assess_property(self, target: Property, *, is_alone: bool) -> Attempt:
+        attempt = self._resume_attempt(target)
         if violation := self._violations.get(target.name):
             lines = narration.narrate_run(self._spec, violation.run)
-            return self._refute(attempt, target.name, narration.summarize(violation), lines, violation.run)
-        if attempt.verdict is not Verdict.HOLDS:
-            return self._conclude_unknown(target, attempt, is_alone=is_alone)
-        return self._apply_doubt(attempt, target.name, self._doubt_premises(target))
+            self._refute(attempt, narration.summarize(violation), lines, violation.run)
+        elif attempt.holds:
+            self._add_doubt(attempt, self._doubt_premises(target))
+        else:
+            self._explain_unproven(target, attempt, is_alone=is_alone)
+        return attempt
 
     def _doubt_premises(self, target: Property) -> str:
         for premise in self._premises[target.name]:
@@ -371,55 +375,58 @@ class _Proof:
     def _explain_search(self) -> str:
         return self._stopped_by or f"searched {self._search.describe()}; give a longer run with `sometimes`"
 
-    def _apply_doubt(self, proof: Result, name: str, other_doubt: str) -> Result:
-        doubt = self._doubts.get(name) or other_doubt
-        if not doubt:
-            return proof
-        return self._add_line(replace(proof, verdict=Verdict.UNKNOWN, message=f"the proof may be vacuous: {doubt}"), name)
+    def _add_doubt(self, attempt: Attempt, other_doubt: str) -> None:
+        if doubt := self._doubts.get(attempt.name) or other_doubt:
+            attempt.add_gap(GapKind.UNSETTLED, f"the proof may be vacuous: {doubt}")
+            self._add_evidence(attempt)
 
-    def _add_line(self, result: Result, name: str) -> Result:
-        """Return the result with the property's line in the file as its only evidence."""
-        file, line = self._file.locate(f"property {name}")
-        details = copy(result.get_details(ProofDetails))
+    def _add_evidence(self, attempt: Attempt, lines: Sequence[str] = (), run: Run | None = None) -> None:
+        """Add the property's line in the file, and a run as text and as a table."""
+        file, line = self._file.locate(f"property {attempt.name}")
+        details = attempt.details
         details.line = line
-        details.evidence = [Evidence(file, line, name)]
-        details.picture = []
-        return replace(result, details=details)
+        details.evidence = [Evidence(file, line, attempt.name), *(Evidence(None, None, text) for text in lines)]
+        details.picture = [*lines]
+        if run is not None:
+            details.states = narration.tabulate(self._spec, run)
 
-    def _conclude_theorem(self, theorem: Theorem) -> Result:
-        attempt = self._describe_attempt(theorem)
-        details = attempt.get_details(ProofDetails)
-        details.liveness = True
+    def _assess_theorem(self, theorem: Theorem) -> Attempt:
+        attempt = self._resume_attempt(theorem)
+        attempt.details.liveness = True
         if lasso := self._lassos.get(theorem.name):
-            details.loop = len(lasso.run.steps) - lasso.stem
+            attempt.details.loop = len(lasso.run.steps) - lasso.stem
             lines = describe_lasso(self._spec, theorem, lasso)
-            return self._refute(attempt, theorem.name, narration.summarize_lasso(theorem, lasso), lines, lasso.run)
-        if attempt.verdict is not Verdict.HOLDS:
-            return attempt
-        return self._apply_doubt(attempt, theorem.name, self._conclude_control(Control(self._spec.name, ASSUMPTIONS)).message)
+            self._refute(attempt, narration.summarize_lasso(theorem, lasso), lines, lasso.run)
+        elif attempt.holds:
+            self._add_doubt(attempt, self._assess_control(Control(self._spec.name, ASSUMPTIONS)).explain())
+        return attempt
 
-    def _refute(self, attempt: Result, name: str, message: str, lines: list[str], run: Run) -> Result:
-        details = copy(attempt.get_details(ProofDetails))
-        details.counterexample = str(narration.save_run(self._spec, name, run))
-        details.steps = len(run.steps)
-        result = replace(attempt, verdict=Verdict.VIOLATED, property=name, message=message, details=details)
-        return self._illustrate(result, name, lines, run)
+    def _refute(self, attempt: Attempt, message: str, lines: list[str], run: Run) -> None:
+        attempt.account.gaps.clear()  # The run settles what the prover has left open.
+        attempt.add_finding(message)
+        attempt.details.counterexample = str(narration.save_run(self._spec, attempt.name, run))
+        attempt.details.steps = len(run.steps)
+        self._add_evidence(attempt, lines, run)
 
-    def _conclude_unknown(self, target: Property, attempt: Result, *, is_alone: bool) -> Result:
+    def _explain_unproven(self, target: Property, attempt: Attempt, *, is_alone: bool) -> None:
         searched = self._stopped_by or f"no run violates it within {self._search.describe()}"
         found = None if self._stopped_by else self._find_failed_induction(target)
         if found is None:
-            return replace(attempt, message="; ".join(dict.fromkeys(filter(None, (attempt.message, searched)))))
+            attempt.add_gap(GapKind.LIMIT, searched)
+            return
         failed = found.obligation
         if failed.target == target.name:
             advice = "if the state below is unreachable, add an invariant that excludes it; otherwise the property is false"
             message = f"not inductive ({failed.name}): {advice}; {searched}"
         else:
             message = f"its proof assumes {failed.target}, which is not proven ({failed.name}); {searched}"
-            if failed.target in self._spec.properties and not is_alone:  # That property's own result shows the step.
-                return self._add_line(replace(attempt, message=message), target.name)
-        lines = narration.narrate_induction(self._spec, found)
-        return self._illustrate(replace(attempt, message=message), target.name, lines, narration.convert_to_run(found))
+        attempt.account.gaps.clear()  # This says the same as the prover, and more.
+        attempt.add_gap(GapKind.UNSETTLED, message)
+        has_own_result = failed.target != target.name and failed.target in self._spec.properties and not is_alone
+        if has_own_result:
+            self._add_evidence(attempt)
+        else:
+            self._add_evidence(attempt, narration.narrate_induction(self._spec, found), narration.convert_to_run(found))
 
     def _find_failed_induction(self, target: Property) -> Counterexample | None:
         """Return a small counterexample to induction, for the property itself or else for one that its proof assumes."""
@@ -434,54 +441,60 @@ class _Proof:
                         return found
         return None
 
-    def _illustrate(self, result: Result, name: str, lines: list[str], run: Run) -> Result:
-        """Return the result with the property's line in the file, and with the run as text and as a table."""
-        file, line = self._file.locate(f"property {name}")
-        details = copy(result.get_details(ProofDetails))
-        details.line = line
-        details.evidence = [Evidence(file, line, name), *(Evidence(None, None, text) for text in lines)]
-        details.picture = lines
-        details.states = narration.tabulate(self._spec, run)
-        return replace(result, details=details)
-
-    def _conclude_actions(self) -> Result:
-        """Return the result of the check that every action is enabled in some reachable state."""
+    def _assess_actions(self) -> Attempt:
+        """Check that every action is enabled in some reachable state."""
         unseen = [name.removeprefix(NEVER) for name in self._nevers if name not in self._violations]
         details = make_proof_details(self._spec.name, len(self._nevers), len(self._nevers) - len(unseen))
         details.sentence = "Every action is enabled in some reachable state."
-        if not unseen:
-            return Result("", "proof", Verdict.HOLDS, details=details)
-        message = f"found no run that enables {', '.join(unseen)}: {self._explain_search()}"
-        return Result("", "proof", Verdict.UNKNOWN, message=message, details=details)
+        attempt = Attempt(EVERY_ACTION, details)
+        if unseen:
+            attempt.add_gap(GapKind.UNSETTLED, f"found no run that enables {', '.join(unseen)}: {self._explain_search()}")
+        else:
+            attempt.add_success()
+        return attempt
+
+    def _assess_control(self, control: Control) -> Attempt:
+        if control == Control(self._spec.name, EVERY_ACTION):
+            return self._assess_actions()
+        attempt = self._controls.get(control) or self._make_unfinished(control.name)
+        # More elements may satisfy the assumptions.
+        return attempt if control.is_witness else attempt.doubt_findings()
 
     def _conclude_control(self, control: Control) -> Result:
-        if control == Control(self._spec.name, EVERY_ACTION):
-            return self._conclude_actions()
-        result = self._controls.get(control, self._make_result(Verdict.UNKNOWN, self._stopped_by or "it was not checked"))
-        if result.verdict is not Verdict.VIOLATED:
-            return result
-        if not control.is_witness:  # more elements may satisfy the assumptions
-            return replace(result, verdict=Verdict.UNKNOWN, property=None)
-        error = self._file.explain(Mistake(f"witness {control.name}", result.message))
-        return replace(result, verdict=Verdict.INVALID, property=None, message=str(error))
+        """Return the result of a control. A witness without a run is a mistake in the file."""
+        attempt = self._assess_control(control)
+        if not attempt.account.findings:
+            return attempt.conclude(self._subject)
+        error = self._file.explain(Mistake(f"witness {control.name}", attempt.explain()))
+        details = attempt.details | Details(properties={}, not_judged={control.name: str(error)})
+        return error.make_result(f"{self._subject} {control.name}", "proof", details, seconds=attempt.seconds)
 
-    def _conclude_forbidden(self, mutant: Mutant) -> Result:
-        """Return the result of a `never`: the specification has no such run, and its mutant has one that breaks the formula."""
-        finding = self._findings.get(mutant.name)
-        if finding is None:
-            return self._make_result(Verdict.UNKNOWN, self._stopped_by)
+    def _assess_forbidden(self, mutant: Mutant) -> Attempt:
+        """Check a `never`: the specification has no such run, and its mutant has one that breaks the formula."""
+        outcome = self._outcomes.get(mutant.name)
+        if outcome is None:
+            return self._make_unfinished(mutant.name)
         is_mutated = bool(mutant.without or mutant.actions or mutant.axioms)
-        holds = finding.status is (Status.REFUTED if is_mutated else Status.PROVED)
-        details = make_proof_details(self._spec.name, 1, int(holds))
+        is_impossible = outcome.status is (Status.REFUTED if is_mutated else Status.PROVED)
+        details = make_proof_details(self._spec.name, 1, int(is_impossible))
         details.sentence = f"Impossible: {mutant.sentence}"
-        if holds:
-            return Result("", "proof", Verdict.HOLDS, seconds=finding.seconds, details=details)
+        attempt = Attempt(mutant.name, details, outcome.seconds)
+        if is_impossible:
+            attempt.add_success()
+            return attempt
         file, details.line = self._file.locate(f"mutant {mutant.name}")
         details.evidence = [Evidence(file, details.line, mutant.name)]
-        details.picture = [*finding.picture]
-        if finding.is_allowed:
-            return Result("", "proof", Verdict.VIOLATED, mutant.name, f"{mutant.sentence} {finding.problem}", details=details)
-        return Result("", "proof", Verdict.UNKNOWN, message=finding.problem or "the solver has timed out", details=details)
+        details.picture = [*outcome.picture]
+        if outcome.is_allowed:
+            attempt.add_finding(f"{mutant.sentence} {outcome.problem}")
+        else:
+            attempt.add_gap(GapKind.UNSETTLED, outcome.problem or "the solver has timed out")
+        return attempt
 
-    def _make_result(self, verdict: Verdict, message: str) -> Result:
-        return Result("", "proof", verdict, message=message, details=make_proof_details(self._spec.name, 0, 0))
+    def _make_unfinished(self, name: str) -> Attempt:
+        attempt = Attempt(name, make_proof_details(self._spec.name, 0, 0))
+        if self._stopped_by:
+            attempt.add_gap(GapKind.LIMIT, self._stopped_by)
+        else:
+            attempt.add_gap(NO_OUTCOME.kind, NO_OUTCOME.reason)
+        return attempt

@@ -8,20 +8,30 @@ does the checking. In a result, `verdict` is about the mutated protocol, and `ex
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from kubeproof.conformance.proofs.chain import find_link, list_links
-from kubeproof.conformance.proofs.work import SOLVER, LoadedSpecifications, ProofOptions, load_specification, run_resumably
+from kubeproof.conformance.proofs.work import (
+    NO_OUTCOME,
+    SOLVER,
+    LoadedSpecifications,
+    ProofOptions,
+    load_specification,
+    make_gap,
+    run_resumably,
+)
+from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.proof import MutantDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.specification import Specification
-from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change, Finding, changes, expected_to_hold
+from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change, ChangeOutcome, changes, expected_to_hold
 from kubeproof.models.logic.unbounded import Status
-
-_VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Status.UNKNOWN: Verdict.UNKNOWN}
 
 
 def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:
@@ -31,8 +41,8 @@ def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limit
         try:
             specs[name] = load_specification(name)
         except InvalidInput as error:
-            details = MutantDetails(name, Verdict.HOLDS, spec=name, solver=SOLVER)
-            yield Result(name, "mutant", Verdict.INVALID, message=str(error), details=details)
+            details = MutantDetails(name, expected=Verdict.HOLDS, spec=name, solver=SOLVER)
+            yield error.make_result(name, "mutant", details)
     specs.update({link.name: link.product for spec in specs.values() for link in list_links(spec)})
     yield from check_mutants(specs, how, limits)
 
@@ -40,14 +50,14 @@ def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limit
 def check_mutants(specs: Mapping[str, Specification], how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Yield the results of specifications, which are given by their names."""
     tasks = [change for spec in specs.values() for change in _list_changes(spec)]
-    found: dict[Change, Finding] = {}
-    missing = ""
+    found: dict[Change, ChangeOutcome] = {}
+    missing = NO_OUTCOME
     try:
-        for finding in run_resumably(Breaker(specs, how.hints), tasks, lambda each: each.change, Finding, how, limits):
-            found[finding.change] = finding
+        for outcome in run_resumably(Breaker(specs, how.hints), tasks, lambda each: each.change, ChangeOutcome, how, limits):
+            found[outcome.change] = outcome
             how.progress(len(found), len(tasks))
     except (LimitReached, WorkerLost) as reason:
-        missing = str(reason)
+        missing = make_gap(reason)
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in found.values() if each.change.spec == spec.name])
@@ -62,32 +72,39 @@ def _list_changes(spec: Specification) -> list[Change]:
     return changes(spec)
 
 
-def save_hints(spec: Specification, findings: Iterable[Finding]) -> None:
+def save_hints(spec: Specification, outcomes: Iterable[ChangeOutcome]) -> None:
     """Save which property is violated without each guard."""
-    guards = {each.change.mutant: each.breaks for each in findings if each.breaks and each.change.mutant not in spec.mutants}
+    guards = {each.change.mutant: each.breaks for each in outcomes if each.breaks and each.change.mutant not in spec.mutants}
     breaks = {name.removeprefix(WITHOUT): breaks for name, breaks in guards.items()}
     hints.save(spec.name, Hints(hints.load(spec.name).proofs, breaks))
 
 
-def _build_result(spec: Specification, change: Change, finding: Finding | None, missing: str) -> Result:
-    """Return the result of a mutation. Without a finding it is `unknown`, for the reason `missing`."""
+def _build_result(spec: Specification, change: Change, outcome: ChangeOutcome | None, missing: Gap) -> Result:
+    """Return the result of a mutation. Without an outcome it is `unknown`, for the reason `missing`."""
     mutant = spec.mutants.get(change.mutant)
     sentence = mutant.sentence if mutant else spec.redundant.get(change.mutant.removeprefix(WITHOUT), "")
     expected = Verdict.HOLDS if expected_to_hold(spec, change) else Verdict.VIOLATED
-    if finding is not None and finding.status is Status.UNKNOWN and finding.breaks is not None:
+    if outcome is not None and outcome.status is Status.UNKNOWN and outcome.breaks is not None:
         expected = Verdict.UNKNOWN  # The mutant of a theorem has no lasso, and a premise fails as it must.
     details = MutantDetails(change.mutant, expected, spec=spec.name, solver=SOLVER, sentence=sentence)
     subject = f"{spec.name} {change.mutant}"
-    if finding is None:
-        return Result(subject, "mutant", Verdict.UNKNOWN, None, missing, 0.0, details)
-    details.picture = list(finding.picture)
-    message = ""
-    if finding.problem:
-        message = finding.problem
-    elif expected is Verdict.UNKNOWN:
-        message = f"the proof of {finding.breaks} fails; no finite lasso is declared"
-    elif finding.status is Status.UNKNOWN:
-        message = "neither a counterexample nor a proof was found"
-    elif _VERDICT[finding.status] is not expected:
+    if outcome is None:
+        return report_gap(subject, "mutant", missing, details)
+    details.picture = list(outcome.picture)
+    decision = decide(_make_account(outcome))
+    message = outcome.problem or decision.explain()
+    if not message and decision.verdict is not expected:
         message = f"expected {expected}: " + (sentence or "list a guard that no property needs as redundant")
-    return Result(subject, "mutant", _VERDICT[finding.status], finding.breaks, message, finding.seconds, details)
+    result = decision.make_summary(subject, "mutant", details, message=message, seconds=outcome.seconds)
+    return replace(result, property=outcome.breaks)
+
+
+def _make_account(outcome: ChangeOutcome) -> Account:
+    """Return what is known of the mutated protocol."""
+    if outcome.status is Status.PROVED:
+        return Account(checked=[outcome.change.mutant])
+    if outcome.status is Status.REFUTED:
+        return Account(findings=[Finding(outcome.breaks or "", outcome.problem, evidence=outcome.picture)])
+    if outcome.breaks is not None:
+        return Account(gaps=[Gap(GapKind.UNSETTLED, f"the proof of {outcome.breaks} fails; no finite lasso is declared")])
+    return Account(gaps=[Gap(GapKind.UNSETTLED, "neither a counterexample nor a proof was found")])

@@ -20,14 +20,14 @@ from kubeproof.models.logic.counterexamples import Counterexample
 from kubeproof.models.logic.formulas import Variable
 from kubeproof.models.logic.lassos import Lasso
 from kubeproof.models.logic.pictures import draw_pictures, list_changes, list_values, write_state
-from kubeproof.models.logic.reachable import Violation
+from kubeproof.models.logic.reachable import ViolatingRun
 from kubeproof.models.logic.satisfiable import Run, Step
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
 from kubeproof.models.logic.theorems import Theorem
 
 
-def summarize(violation: Violation) -> str:
+def summarize(violation: ViolatingRun) -> str:
     """Say in one sentence what is violated, for which elements, and by which steps."""
     steps = violation.run.steps
     when = f"after {format_step_count(len(steps))}: {', '.join(map(_write_call, steps))}" if steps else "in an initial state"

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.chain import draw_graph, find_link, list_hypotheses, list_link_tasks, list_links
 from kubeproof.conformance.proofs.describe import list_assumptions
 from kubeproof.conformance.proofs.work import (
@@ -26,8 +27,8 @@ from kubeproof.conformance.proofs.work import (
     run_proof_tasks,
 )
 from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.formulas import TRUE
@@ -38,8 +39,6 @@ from kubeproof.models.logic.rankings import explain_premise
 from kubeproof.models.logic.specification import Kind, Property, Specification, Strength
 from kubeproof.models.logic.theorems import Shape, Theorem
 from kubeproof.models.logic.unbounded import Status
-
-_VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Status.UNKNOWN: Verdict.UNKNOWN}
 
 
 def prove(
@@ -54,19 +53,16 @@ def prove(
         try:
             specs[name] = load_specification(name)
         except InvalidInput as error:
-            yield Result(name, "proof", Verdict.INVALID, message=str(error), details=make_proof_details(name, 0, 0))
+            yield error.make_result(name, "proof", make_proof_details(name, 0, 0))
     if wanted is None:
         specs |= {link.name: link.product for spec in specs.values() for link in list_links(spec)}
     known = {name for spec in specs.values() for name in (*spec.properties, *spec.theorems)}
     yield from prove_loaded(specs, next((name for name in (wanted, *aliases) if name in known), wanted), how, limits)
 
 
-def prove_loaded(
-    specs: Mapping[str, Specification], wanted: str | None, how: ProofOptions, limits: Limits, *, with_controls: bool = True
-) -> Iterator[Result]:
+def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Yield the results of specifications, which are given by their names."""
-    targets = {name: select_targets(spec, wanted) for name, spec in specs.items()}
-    if wanted is not None and specs and not any(targets.values()):
+    if wanted is not None and specs and not any(select_targets(spec, wanted) for spec in specs.values()):
         yield Result(
             wanted,
             "proof",
@@ -75,6 +71,15 @@ def prove_loaded(
             details=make_proof_details(None, 0, 0),
         )
         return
+    for name, attempt in attempt_proofs(specs, wanted, how, limits, with_controls=True):
+        yield attempt.conclude(name)
+
+
+def attempt_proofs(
+    specs: Mapping[str, Specification], wanted: str | None, how: ProofOptions, limits: Limits, *, with_controls: bool
+) -> Iterator[tuple[str, Attempt]]:
+    """Yield the attempt at each property and control, after the name of its specification."""
+    targets = {name: select_targets(spec, wanted) for name, spec in specs.items()}
     # controls first: they take long, and a long task at the end would leave the other processes idle
     tasks: list[Task | Control] = []
     if wanted is None and with_controls:
@@ -92,7 +97,7 @@ def prove_loaded(
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in done if isinstance(each, Outcome) and each.task.spec == spec.name])
-    yield from _build_results(specs, targets, tasks, done, missing)
+    yield from _collect_attempts(specs, targets, tasks, done, missing)
 
 
 def select_targets(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
@@ -134,40 +139,38 @@ def _list_inner_controls(target: Property | Theorem) -> list[Control]:
     return [control for part in target.parts for control in list_controls(part.spec)] if isinstance(target, Theorem) else []
 
 
-def check_controls(spec: Specification, how: ProofOptions, limits: Limits) -> dict[Control, Result]:
-    """Return the result of each control that is finished within the limits."""
+def check_controls(spec: Specification, how: ProofOptions, limits: Limits) -> dict[Control, Attempt]:
+    """Return the attempt at each control that is finished within the limits."""
     done, _ = run_proof_tasks({spec.name: spec}, [*list_controls(spec)], how, limits)
-    return {each.control: _build_control_result(spec, each) for each in done if isinstance(each, ControlOutcome)}
+    return {each.control: _assess_control(spec, each) for each in done if isinstance(each, ControlOutcome)}
 
 
-def _build_results(
+def _collect_attempts(
     specs: Mapping[str, Specification],
     targets: Mapping[str, Sequence[Property | Theorem]],
     tasks: Sequence[Task | Control],
     done: Sequence[Outcome | ControlOutcome],
-    missing: str,
-) -> Iterator[Result]:
+    missing: Gap,
+) -> Iterator[tuple[str, Attempt]]:
     outcomes = {each.task: each for each in done if isinstance(each, Outcome)}
-    checked = {task: ControlOutcome(task, missing, True, 0.0) for task in tasks if isinstance(task, Control)}
+    checked = {task: ControlOutcome(task, missing.reason, True, 0.0) for task in tasks if isinstance(task, Control)}
     checked |= {each.control: each for each in done if isinstance(each, ControlOutcome)}
     for name, spec in specs.items():
         for target in targets[name]:
             of_target = [outcomes.get(task) for task in _list_tasks(spec, target)]
-            result = _build_proof_result(spec, target, of_target, missing)
+            attempt = _assess_proof(spec, target, of_target, missing)
             for control in _list_inner_controls(target):
-                if result.verdict is Verdict.HOLDS and control in checked and checked[control].wrong is not None:
-                    message = f"it relies on {control.spec}, which fails {control.name}: {checked[control].wrong}"
-                    result = replace(result, verdict=Verdict.UNKNOWN, message=message)
-            yield set_only_property(result, target.name)
+                if attempt.holds and control in checked and checked[control].wrong is not None:
+                    reason = f"it relies on {control.spec}, which fails {control.name}: {checked[control].wrong}"
+                    attempt.add_gap(GapKind.UNSETTLED, reason)
+            yield spec.name, attempt
         for control in list_controls(spec):
             if control in checked:
-                yield set_only_property(_build_control_result(spec, checked[control]), control.name)
+                yield spec.name, _assess_control(spec, checked[control])
 
 
-def _build_proof_result(
-    spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: str
-) -> Result:
-    """Return the result for a property. One refuted obligation decides it; a missing outcome makes it unknown, for `missing`."""
+def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: Gap) -> Attempt:
+    """Combine the outcomes of a property's obligations. `missing` says why some have none."""
     finished = [outcome for outcome in outcomes if outcome is not None]
     proved = [outcome for outcome in finished if outcome.status is Status.PROVED]
     refuted = next((outcome for outcome in finished if outcome.status is Status.REFUTED), None)
@@ -180,25 +183,37 @@ def _build_proof_result(
     details.outside_epr = [f"{outcome.task.obligation}: {' '.join(outcome.cycle)}" for outcome in finished if outcome.cycle]
     if double_checked:
         details.confirmed = sum(each.second is Status.PROVED for each in double_checked)
-    subject = f"{spec.name} {target.name}"
-    worst = refuted or undecided or doubted
-    if worst is not None:
-        verdict = _VERDICT[worst.status if worst is not doubted else worst.second or Status.UNKNOWN]
-        if isinstance(target, Theorem):
-            verdict = Verdict.UNKNOWN  # A failed premise refutes the proof. Only a lasso refutes the theorem.
-        by = "the second solver" if worst is doubted else "the solver"
-        message = f"not proven: {worst.task.obligation}" + ("" if worst.picture else f" ({by} says {verdict})")
-        if worst.task.spec != spec.name:
-            message += f", in {worst.task.spec}"
-        premise, _, failed = worst.task.obligation.partition(": ")
-        if worst.task.spec == spec.name and failed in spec.theorems and spec.theorems[failed].shape is not Shape.CHOOSES:
-            message += f"; {explain_premise(premise)}"
-        details.picture = list(worst.picture)
-        return Result(subject, "proof", verdict, failed, message, seconds, details)
-    # A proof without obligations would be vacuous, so it is unknown like an unfinished one.
-    if len(proved) < len(outcomes) or not outcomes:
-        return Result(subject, "proof", Verdict.UNKNOWN, None, missing or "the proof has no obligation", seconds, details)
-    return Result(subject, "proof", Verdict.HOLDS, None, "", seconds, details)
+    attempt = Attempt(target.name, details, seconds)
+    if worst := refuted or undecided or doubted:
+        _add_failure(attempt, spec, target, worst)
+    elif len(proved) < len(outcomes):
+        attempt.add_gap(missing.kind, missing.reason)
+    elif not outcomes:
+        attempt.add_gap(GapKind.UNCHECKED, "the proof has no obligation")
+    else:
+        attempt.add_success()
+    return attempt
+
+
+def _add_failure(attempt: Attempt, spec: Specification, target: Property | Theorem, outcome: Outcome) -> None:
+    """Record an obligation that one of the solvers has not proven."""
+    # A failed premise refutes the proof. Only a lasso refutes the theorem.
+    is_refuted = Status.REFUTED in (outcome.status, outcome.second) and not isinstance(target, Theorem)
+    message = f"not proven: {outcome.task.obligation}"
+    if not outcome.picture:
+        solver = "the second solver" if outcome.status is Status.PROVED else "the solver"
+        message += f" ({solver} says {'violated' if is_refuted else 'unknown'})"
+    premise, _, failed = outcome.task.obligation.partition(": ")
+    if outcome.task.spec != spec.name:
+        message += f", in {outcome.task.spec}"
+    elif failed in spec.theorems and spec.theorems[failed].shape is not Shape.CHOOSES:
+        message += f"; {explain_premise(premise)}"
+    attempt.failed = failed
+    attempt.details.picture = list(outcome.picture)
+    if is_refuted:
+        attempt.add_finding(message)
+    else:
+        attempt.add_gap(GapKind.UNSETTLED, message)
 
 
 def _describe_target(details: ProofDetails, spec: Specification, target: Property | Theorem) -> None:
@@ -220,19 +235,18 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
         details.rests_on += [f"{part.spec.name}.{part.theorem.name}" for part in target.parts]
 
 
-def _build_control_result(spec: Specification, checked: ControlOutcome) -> Result:
+def _assess_control(spec: Specification, checked: ControlOutcome) -> Attempt:
     name = checked.control.name
-    sentence = spec.witnesses[name].sentence if checked.control.is_witness else CONTROLS[name]
-    if checked.wrong is None:
-        verdict = Verdict.HOLDS
-    elif checked.unknown:
-        verdict = Verdict.UNKNOWN
-    else:
-        verdict = Verdict.VIOLATED
     details = make_proof_details(spec.name, 1, 1 if checked.wrong is None else 0)
-    details.sentence = sentence
-    broken = name if verdict is Verdict.VIOLATED else None
-    return Result(f"{spec.name} {name}", "proof", verdict, broken, checked.wrong or "", checked.seconds, details)
+    details.sentence = spec.witnesses[name].sentence if checked.control.is_witness else CONTROLS[name]
+    attempt = Attempt(name, details, checked.seconds)
+    if checked.wrong is None:
+        attempt.add_success()
+    elif checked.unknown:
+        attempt.add_gap(GapKind.LIMIT, checked.wrong)
+    else:
+        attempt.add_finding(checked.wrong)
+    return attempt
 
 
 def make_proof_details(spec: str | None, obligations: int, proved: int) -> ProofDetails:

@@ -17,6 +17,7 @@ import z3
 from kubeproof.conformance.proofs.chain import find_link
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.unfinished import Unfinished, hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -32,6 +33,7 @@ from kubeproof.models.logic.vacuity import list_impossible, list_without_run
 
 WITNESS_S = 60.0
 SOLVER = f"z3 {z3.get_version_string()}"
+NO_OUTCOME = Gap(GapKind.FAILED_WORK, "it was not checked")
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -94,16 +96,19 @@ def load_specification(name: str) -> Specification:
     if is_file_name(name):
         with import_specification(name) as file:
             return file.spec
-    try:
-        return catalogue.load(name)
-    except KeyError:
-        known = ", ".join(catalogue.NAMES)
-        raise InvalidInput(name, None, f"no such specification; expected FILE.py or one of {known}") from None
+    if name not in (*catalogue.NAMES, *catalogue.LINKS):
+        raise InvalidInput(name, None, f"no such specification; expected FILE.py or one of {', '.join(catalogue.NAMES)}")
+    return catalogue.load(name)
+
+
+def make_gap(reason: LimitReached | WorkerLost) -> Gap:
+    """Return the gap of the tasks that were not finished."""
+    return Gap(GapKind.LIMIT if isinstance(reason, LimitReached) else GapKind.FAILED_WORK, str(reason))
 
 
 def run_proof_tasks(
     specs: Mapping[str, Specification], tasks: Sequence[Task | Control], how: ProofOptions, limits: Limits
-) -> tuple[list[Outcome | ControlOutcome], str]:
+) -> tuple[list[Outcome | ControlOutcome], Gap]:
     """Return the outcomes of the tasks, and the reason why others have none: a limit, or a worker that was killed."""
     specs = LoadedSpecifications(specs)
     prover = Prover(specs, how.hints, how.update_hints, how.opinion)
@@ -120,8 +125,8 @@ def run_proof_tasks(
             done.append(outcome)
             how.progress(len(done), len(tasks))
     except (LimitReached, WorkerLost) as reason:
-        return done, str(reason)
-    return done, ""
+        return done, make_gap(reason)
+    return done, NO_OUTCOME
 
 
 def run_resumably(

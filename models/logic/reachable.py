@@ -30,7 +30,7 @@ SLICE_S = 0.2
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Violation:
+class ViolatingRun:
     """A run whose end violates a property, for these values of its variables."""
 
     target: Property
@@ -54,7 +54,7 @@ class NeverTaken(Property):
         return FALSE if updates is self.updates else TRUE
 
 
-def find_violation(spec: Specification, run: Run, target: Property) -> Violation | None:
+def find_violation(spec: Specification, run: Run, target: Property) -> ViolatingRun | None:
     """Evaluate a property in the last state of a run, or a property of steps in its last step."""
     if target.kind is not Kind.STEP:
         found = solutions(_negate(target.holds()), target.variables, run.states[-1], {})
@@ -65,7 +65,7 @@ def find_violation(spec: Specification, run: Run, target: Property) -> Violation
         )
     else:
         return None
-    return Violation(target, run, dict(zip(target.variables, min(found), strict=True))) if found else None
+    return ViolatingRun(target, run, dict(zip(target.variables, min(found), strict=True))) if found else None
 
 
 @lru_cache(maxsize=1000)  # the evaluator compiles each formula once, by its identity
@@ -228,7 +228,7 @@ class Search:
         """From now on, also search for long runs that need not be shortest ones."""
         self._rounds = [Rounds(self._spec, sizes) for sizes in list_sizes(self._spec)]
 
-    def find(self, list_targets: Callable[[], Sequence[Property]], budget_s: float) -> Iterator[Violation]:
+    def find(self, list_targets: Callable[[], Sequence[Property]], budget_s: float) -> Iterator[ViolatingRun]:
         """Search for some processor time; a later call resumes. The targets must lose each violated one, and never gain any."""
         end = time.process_time() + budget_s
         while (targets := list_targets()) and time.process_time() < end and (instance := self._choose_instance()):
@@ -247,7 +247,7 @@ class Search:
         }
         return min(costs, key=costs.__getitem__, default=None)
 
-    def _confirm(self, run: Run, targets: Sequence[Property]) -> list[Violation]:
+    def _confirm(self, run: Run, targets: Sequence[Property]) -> list[ViolatingRun]:
         found = [violation for target in targets if (violation := find_violation(self._spec, run, target))]
         if not found or not all(evaluate(formula, run.initial) for formula in self._spec.initially.values()):
             raise ReadersDisagree(f"{self._spec.name}: the evaluator does not find that the run violates a property")

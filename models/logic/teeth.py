@@ -37,7 +37,7 @@ WITHOUT = "without "
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class ChangeOutcome:
     """The outcome of a change. `breaks` is a property that fails; PROVED means that all were tried and none fails."""
 
     change: Change
@@ -76,28 +76,28 @@ class Breaker:
         self._universes: dict[tuple[object, ...], InSmallUniverses] = {}
         self._strategies: dict[str, Strategy] = {}
 
-    def __call__(self, change: Change) -> Finding:
+    def __call__(self, change: Change) -> ChangeOutcome:
         begun = time.perf_counter()
         spec = self.specs[change.spec]
         mutant = spec.mutants.get(change.mutant)
         if mutant is not None and mutant.breaks in spec.theorems:
             status, lines, problem = self._miss_goal(spec, mutant)
             breaks = mutant.breaks if lines and not problem else None
-            return Finding(change, status, time.perf_counter() - begun, breaks, tuple(lines), problem)
+            return ChangeOutcome(change, status, time.perf_counter() - begun, breaks, tuple(lines), problem)
         if mutant is not None and mutant.script is not None:
             try:
-                finding = _run_script(spec, mutant, mutant.script, change)
+                outcome = _run_script(spec, mutant, mutant.script, change)
             except TimeoutError:
-                finding = Finding(change, Status.UNKNOWN, 0.0)
-            return replace(finding, seconds=time.perf_counter() - begun)
+                outcome = ChangeOutcome(change, Status.UNKNOWN, 0.0)
+            return replace(outcome, seconds=time.perf_counter() - begun)
         if mutant is not None:
             status, found = self._judge(spec.mutated(mutant), list(_obligations(spec, mutant)))
         else:
             status, found = self._judge_guard(spec, change)
         seconds = time.perf_counter() - begun
         if found is None:
-            return Finding(change, status, seconds)
-        return Finding(change, status, seconds, found.obligation.target, tuple(picture(spec, found)))
+            return ChangeOutcome(change, status, seconds)
+        return ChangeOutcome(change, status, seconds, found.obligation.target, tuple(picture(spec, found)))
 
     def _miss_goal(self, spec: Specification, mutant: Mutant) -> tuple[Status, list[str], str]:
         """Return the status of a theorem in the mutated protocol, the picture, and what is wrong with the mutant."""
@@ -178,23 +178,23 @@ class Breaker:
         return Status.PROVED, None
 
 
-def _run_script(spec: Specification, mutant: Mutant, script: Script, change: Change) -> Finding:
+def _run_script(spec: Specification, mutant: Mutant, script: Script, change: Change) -> ChangeOutcome:
     """Find a run of the mutant that violates its property, and check that a forbidden one is impossible. Raises TimeoutError."""
     if mutant.forbidden and (allowed := run(spec, script, TRUE, RUN_S)):
         problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
-        return Finding(change, Status.UNKNOWN, 0.0, None, tuple(run_picture(spec, allowed)), problem)
+        return ChangeOutcome(change, Status.UNKNOWN, 0.0, None, tuple(run_picture(spec, allowed)), problem)
     wrong = spec.mutated(mutant)
     if found := violation(wrong, script, spec.properties[mutant.breaks], RUN_S):
         lines = run_picture(wrong, found)
         if mutant.forbidden:
             lines.append(explain_refusal(spec, script, found, RUN_S))
-        return Finding(change, Status.REFUTED, 0.0, mutant.breaks, tuple(lines))
+        return ChangeOutcome(change, Status.REFUTED, 0.0, mutant.breaks, tuple(lines))
     if not mutant.forbidden:
-        return Finding(change, Status.PROVED, 0.0)
+        return ChangeOutcome(change, Status.PROVED, 0.0)
     if unnoticed := run(wrong, script, TRUE, RUN_S):
         problem = f"the formula of {mutant.breaks} accepts this run, which breaks its sentence"
-        return Finding(change, Status.PROVED, 0.0, None, tuple(run_picture(wrong, unnoticed)), problem)
-    return Finding(change, Status.PROVED, 0.0, problem="the mutant has no such run either: correct the script")
+        return ChangeOutcome(change, Status.PROVED, 0.0, None, tuple(run_picture(wrong, unnoticed)), problem)
+    return ChangeOutcome(change, Status.PROVED, 0.0, problem="the mutant has no such run either: correct the script")
 
 
 def _obligations(spec: Specification, mutant: Mutant) -> Iterator[str]:

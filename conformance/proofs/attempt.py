@@ -1,0 +1,63 @@
+"""Defines the Attempt: what is known about one property or control, before its verdict is derived.
+
+Each gets a result of its own. The prover starts an attempt, and the work on a user's file adds runs that refute it, or gaps.
+"""
+
+from __future__ import annotations
+
+from copy import copy
+from dataclasses import dataclass, field, replace
+
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.proof import ProofDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+
+@dataclass(slots=True)
+class Attempt:
+    """The work on the property or control `name`."""
+
+    name: str
+    details: ProofDetails
+    seconds: float = 0.0
+    account: Account = field(default_factory=Account)
+    remark: str = ""
+    """The message if it holds."""
+    failed: str | None = None
+    """The property whose obligation has failed, which may be one that the proof assumes."""
+
+    @property
+    def holds(self) -> bool:
+        return decide(self.account).verdict is Verdict.HOLDS
+
+    def add_success(self) -> None:
+        """Record that all of its obligations are met."""
+        self.account.checked.append(self.name)
+
+    def add_finding(self, message: str) -> None:
+        """Record a counterexample."""
+        self.account.findings.append(Finding(self.name, message))
+
+    def add_gap(self, kind: GapKind, reason: str) -> None:
+        """Record why it is not settled."""
+        self.account.gaps.append(Gap(kind, reason, (self.name,)))
+
+    def doubt_findings(self) -> Attempt:
+        """Return a copy in which the findings are gaps, for counterexamples that need not be reachable."""
+        account = Account(checked=[*self.account.checked], gaps=[*self.account.gaps])
+        doubted = Attempt(self.name, copy(self.details), self.seconds, account, self.remark)
+        for finding in self.account.findings:
+            doubted.add_gap(GapKind.UNSETTLED, finding.message)
+        return doubted
+
+    def explain(self) -> str:
+        """Return the message of its result."""
+        return decide(self.account).explain() or self.remark
+
+    def conclude(self, spec: str) -> Result:
+        """Return the result, given the name of the specification as the user wrote it."""
+        subject = f"{spec} {self.name}"
+        result = decide(self.account).make_result(subject, "proof", self.details, message=self.explain(), seconds=self.seconds)
+        return replace(result, property=self.failed or result.property)
