@@ -18,11 +18,13 @@ from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import set_only_property
-from kubeproof.conformance.run.verdict import Result, Verdict, shortened
+from kubeproof.conformance.run.verdict import Result, shortened
 from kubeproof.conformance.scenarios.replay import REPLAY
 
 ATTEMPTS_MAX = 3
@@ -45,25 +47,24 @@ class RealCluster:
         """Return `violated` if a counterexample recurs, `holds` if it is refuted, and else `unknown`. Raises InvalidInput."""
         started = time.perf_counter()
         details = ReplayDetails(version=None, attempts=0, steps=None, evidence=[])
-        violated = None
+        account = Account()
         try:
             counterexample = read_counterexample(path, limits)
             details.steps = len(counterexample.steps)
             details.evidence = [
                 Evidence(path, None, f"{number}. {step.sentence}") for number, step in enumerate(counterexample.steps, 1)
             ]
-            finding = self._confirm(counterexample, limits, details)
-            violated = counterexample.violated
-            verdict = Verdict.VIOLATED
-            message = f"confirmed on Kubernetes {details.version}: {finding}"
+            observed = self._confirm(counterexample, limits, details)
+            message = shortened(f"confirmed on Kubernetes {details.version}: {observed}")
+            account.findings.append(Finding(counterexample.violated, message))
         except Refuted as refutation:
-            verdict = Verdict.HOLDS
-            message = f"refuted on Kubernetes {details.version}: {refutation}"
+            message = shortened(f"refuted on Kubernetes {details.version}: {refutation}")
+            account.checked.append(REPLAY)
         except (Inconclusive, LimitReached) as problem:
-            verdict = Verdict.UNKNOWN
-            message = f"neither confirmed nor refuted: {problem}"
-        result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - started, details)
-        return set_only_property(result, violated or REPLAY)
+            message = shortened(f"neither confirmed nor refuted: {problem}")
+            kind = GapKind.LIMIT if isinstance(problem, LimitReached) else GapKind.UNSETTLED
+            account.gaps.append(Gap(kind, message, (REPLAY,)))
+        return decide(account).make_result(path, REPLAY, details, message=message, seconds=time.perf_counter() - started)
 
     def _confirm(self, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:
         """Return how the property is violated in the real cluster, and note the attempts in `details`."""
