@@ -5,7 +5,6 @@ with Recorder() as recorder:
 recorder.finish(operator, record).save(name)
 """
 
-from collections import deque
 from contextlib import ExitStack
 from inspect import signature
 from pathlib import Path
@@ -33,16 +32,6 @@ class Recorder(ExitStack):
 
     def finish(self, operator, record):
         """Return the recording of the test that has made a record."""
-        pending = deque(enumerate(record.writes))
-        for change in self._events:
-            if isinstance(change, Call):
-                continue
-            if pending and change.key == pending[0][1].key and change.new is pending[0][1].new:
-                change.position, write = pending.popleft()
-                for field in ("verb", "replica", "observed", "point", "hits_newer_uid"):
-                    setattr(change, field, getattr(write, field))
-            change.new = _strip(change.new)
-        assert not pending
         return Recording(
             source=f"{Path(operator.command[0]).name} {find_version(record) or operator.release}",
             minor=identify_release(operator, record)[1],
@@ -80,9 +69,13 @@ class Recorder(ExitStack):
             return
         write = arguments["write"]
         verb, path, query, headers, body = write.request
-        change = Change(derive_object_key(write), write.new, write.actor, **moment)
+        change = Change(derive_object_key(write), _strip(write.new), write.actor, **moment)
         change.request = verb, path, dict(query), {"content-type": headers.get("content-type", "")}, body.decode("latin-1")
         change.has_former_leader_written = rules.has_former_leader_written
+        if recorded := arguments["recorded"]:
+            change.position = rules.position
+            for field in ("verb", "replica", "observed", "point", "hits_newer_uid"):
+                setattr(change, field, getattr(recorded, field))
         self._events.append(change)
 
 

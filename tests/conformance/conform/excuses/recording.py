@@ -104,15 +104,15 @@ class Recording(msgspec.Struct):
         """Return the operator, the objects of the setup, and the record with what the rules find now."""
         steps = tuple(Step("wait", {}, rests=rests) for rests in self.rests)
         operator = Operator((self.source, *self.flags), (), steps, replaces=self.replaces, minor=self.minor)
-        rules = self._run_rules(operator)
+        rules, writes = self._run_rules(operator)
         record = Record(
             OperatorTest(tuple(fault for fault, _ in self.faults)),
             self.ending,
-            writes=tuple(self._make_write(change, old) for change, old in self._pair_with_old() if _is_recorded(change)),
+            writes=tuple(writes),
             reached=tuple(position and self._shift(position) for _, position in self.faults),
             errors=tuple(error._replace(position=self._shift(error.position)) for error in self.errors),
             checked_rules=frozenset(rules.monitor.checked),
-            violated_rules=rules.violated,
+            rule_findings=tuple(rules.findings),
         )
         setup = dict(self.setup)
         return operator, setup, add_refinement(record, setup, self.replaces)
@@ -122,24 +122,24 @@ class Recording(msgspec.Struct):
         creations = [Write("", get_kind(key), None, value) for key, value in self.setup]
         rules = Rules(Replacement(operator), Cloud(), (), creations, SimpleNamespace(read=lambda: event.time))
         rules.monitor.checker = CHECKER
-        for event, old in self._pair_with_old():
+        objects = dict(self.setup)
+        writes = []
+        for event in self.events:
             rules.step = event.step
+            rules.position = len(writes)
             if isinstance(event, Call):
                 getattr(rules, event.method)(**event.arguments)
                 continue
             rules.has_former_leader_written |= event.has_former_leader_written
             request = Request(*event.request[:-1], event.request[-1].encode("latin-1")) if event.request else Request("", "")
-            rules.check_write(Write(event.actor, get_kind(event.key), old, event.new, request), event.now)
-        return rules
-
-    def _pair_with_old(self):
-        objects = dict(self.setup)
-        for event in self.events:
-            if isinstance(event, Call):
-                yield event, None
-            else:
-                yield event, objects.get(event.key)
-                objects[event.key] = event.new
+            old = objects.get(event.key)
+            objects[event.key] = event.new
+            recorded = None
+            if _is_recorded(event):
+                recorded = self._make_write(event, old)
+                writes.append(recorded)
+            rules.check_write(Write(event.actor, get_kind(event.key), old, event.new, request), event.now, recorded)
+        return rules, writes
 
     def _make_write(self, change, old):
         write = RecordedWrite(change.step, change.actor, change.verb, change.key, old, change.new)
