@@ -19,6 +19,8 @@ def excuses(*properties: str, releases: Releases, see: str) -> Callable[[Cause],
 
     def declare(cause: Cause) -> Excuse[Scene]:
         effect = " ".join((cause.__doc__ or "").split())
+        # The excuse takes the function's name in its module, and pickle must still find that when a worker returns a finding.
+        cause.__qualname__ += ".cause"
         return Excuse(cause.__name__, effect, properties, releases, cause, f"findings/{see}")
 
     return declare
