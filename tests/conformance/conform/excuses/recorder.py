@@ -32,6 +32,11 @@ class Recorder(ExitStack):
 
     def finish(self, operator, record):
         """Return the recording of the test that has made a record."""
+        for position, write in enumerate(record.writes):
+            change = self._changes[id(write)]
+            change.position = position
+            for field in ("verb", "replica", "observed", "point", "hits_newer_uid"):
+                setattr(change, field, getattr(write, field))
         return Recording(
             source=f"{Path(operator.command[0]).name} {find_version(record) or operator.release}",
             minor=identify_release(operator, record)[1],
@@ -61,6 +66,7 @@ class Recorder(ExitStack):
             self._wall = arguments["wall"]
             self._now = self._wall.read()
             self._events = []
+            self._changes = {}
             return
         self._now = arguments.get("now", self._now)
         moment = {"step": rules.step, "time": round(self._wall.read(), 2), "now": round(self._now, 2)}
@@ -72,10 +78,7 @@ class Recorder(ExitStack):
         change = Change(derive_object_key(write), _strip(write.new), write.actor, **moment)
         change.request = verb, path, dict(query), {"content-type": headers.get("content-type", "")}, body.decode("latin-1")
         change.has_former_leader_written = rules.has_former_leader_written
-        if recorded := arguments["recorded"]:
-            change.position = rules.position
-            for field in ("verb", "replica", "observed", "point", "hits_newer_uid"):
-                setattr(change, field, getattr(recorded, field))
+        self._changes[id(arguments["recorded"])] = change
         self._events.append(change)
 
 
