@@ -20,12 +20,14 @@ from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.check.skipped import list_skipped_files
+from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import (
     AnyFormat,
     CannotBeJudged,
-    Checker,
+    CheckedTrace,
     FolderFormat,
     Format,
     Incomplete,
@@ -34,16 +36,16 @@ from kubeproof.conformance.run.format import (
     PartialChecker,
     Recording,
     Rejected,
-    TraceVerdicts,
     WholeFormat,
+    cite_finding,
 )
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines, read_blocks, read_chunks
-from kubeproof.conformance.run.properties import record_verdicts, reject_vacuous_pass
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
-from kubeproof.conformance.workers.executor import WorkerLost
+from kubeproof.conformance.run.verdict import InvalidInput, Result, shortened
+from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.impl.release import Release
 
 EVENTS_BETWEEN_LIMITS = 512
@@ -55,7 +57,7 @@ SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
 
-Open = Callable[[], OpenedTrace | TraceVerdicts]
+Open = Callable[[], OpenedTrace | CheckedTrace]
 """Opens a trace for a streaming check, or checks it as a whole."""
 
 
@@ -106,7 +108,7 @@ def check_file(
     return _check(path, format_, detect, limits, all_violations=all_violations)
 
 
-def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> TraceVerdicts:
+def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> CheckedTrace:
     judged = row.judge(folder, limits, **keywords)
     return judged._replace(details=judged.details | CheckDetails(skipped_files=list_skipped_files(folder, judged.files)))
 
@@ -158,9 +160,9 @@ def _choose_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
     return row._replace(open=row.open_by_rules[rules])
 
 
-def _open_trace(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> OpenedTrace | TraceVerdicts:
+def _open_trace(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> OpenedTrace | CheckedTrace:
     opened = row.open(path, blocks, limits)
-    return opened if isinstance(opened, TraceVerdicts) else OpenedTrace(*opened, lambda line: (path, line), row.remark(first))
+    return opened if isinstance(opened, CheckedTrace) else OpenedTrace(*opened, lambda line: (path, line), row.remark(first))
 
 
 def check_merged(
@@ -224,90 +226,110 @@ def _check(
 ) -> Result:
     """Check one input. `detect` returns its format and how to open it, and is called here so that its errors get a verdict."""
     started = time.perf_counter()
-    verdict = Verdict.HOLDS
-    message = ""
-    remark = ""
-    violated = None
     details = CheckDetails(format=format_, events=0, line=None, evidence=[], assumptions=0, properties={})
-    checker: Checker | None = None
-    rejections: list[Rejected] = []
     try:
         limits.check()
         details.format, open_ = detect()
         trace = open_()
-        if isinstance(trace, TraceVerdicts):
-            if not trace.events:
-                raise InvalidInput(subject, None, "expected a history of at least one operation, found none")
-            if not trace.properties and not trace.not_judged:
-                raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
-            return reject_vacuous_pass(_build_result(subject, trace, time.perf_counter() - started, details))
-        checker = trace.checker
-        remark = trace.remark
-        try:
-            _check_events(trace, limits, rejections if all_violations else None)
-        except Incomplete as end:
-            message = str(end)
-        if rejections:
-            raise rejections[0]
-        if not checker.events:
-            raise InvalidInput(subject, None, "expected events after the first line, found none")
-    except Rejected as violation:
-        verdict = Verdict.VIOLATED
-        violated = violation.property
-        message = violation.message
-        details |= violation.details(subject)
-        if rejections:
-            details.violations = [_describe_rejection(subject, each) for each in rejections]
+        if isinstance(trace, OpenedTrace):
+            trace = _check_stream(subject, trace, limits, details, all_violations=all_violations)
+        else:
+            _require_content(subject, trace)
+            trace.account.findings = [finding._replace(message=shortened(finding.message)) for finding in trace.findings]
+            details |= _describe_whole(subject, trace)
     except InvalidInput as error:
-        verdict = Verdict.INVALID
-        message = shortened(str(error))
         details.line = error.line
-    except (LimitReached, WorkerLost, MemoryError) as limit:
-        reason = "no memory left" if isinstance(limit, MemoryError) else str(limit)
-        verdict = Verdict.UNKNOWN
-        message = f"{reason}; {checker.events if checker else 0} events were accepted"
-    if checker is not None:
-        details.events = checker.events
-        details.assumptions = checker.assumptions
+        result = error.make_result(subject, "check", details, seconds=time.perf_counter() - started)
+        return replace(result, message="; ".join([shortened(str(error)), *getattr(error, "__notes__", ())]))
+    except INTERRUPTIONS as interruption:
+        trace = CheckedTrace(0, Account(gaps=[make_gap(interruption, 0)]))
+    decision = decide(trace.account)
+    message = _compose_message(decision, trace.remarks)
+    return decision.make_result(subject, "check", details | trace.details, message=message, seconds=time.perf_counter() - started)
+
+
+def _compose_message(decision: Decision, remarks: Sequence[str]) -> str:
+    """Return the main violation or gap, the work that is missing, and the remarks. Further doubts are only in the details."""
+    gaps = [gap for gap in decision.gaps if gap.kind not in (GapKind.UNSETTLED, GapKind.STOPPED)]
+    if not decision.violations:
+        gaps = [*decision.gaps[:1], *gaps]
+    if not decision.properties and any(gap.kind is GapKind.UNCHECKED for gap in gaps):
+        remarks = [remark for remark in remarks if remark not in decision.not_judged.values()]  # That gap lists them.
+    violations = [cite_finding(finding) for finding in decision.violations[:1]]
+    reasons = [gap.reason for gap in gaps if gap.reason not in remarks]
+    return "; ".join(filter(None, dict.fromkeys([*violations, *reasons, *remarks])))
+
+
+def _require_content(subject: str, trace: CheckedTrace) -> None:
+    if not trace.events and not trace.account.gaps:
+        raise InvalidInput(subject, None, "expected a history of at least one operation, found none")
+    if trace.account == Account():
+        raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
+
+
+def _describe_whole(subject: str, trace: CheckedTrace) -> CheckDetails:
+    """Return the details of a trace that was checked as a whole."""
+    violations = [
+        PropertyViolation(each.property, cite_finding(each), [*each.evidence], each.guard or UNSET, each.advice or UNSET)
+        for each in trace.violations
+    ]
+    evidence = violations[0].evidence if violations else []
+    return CheckDetails(
+        events=trace.events,
+        line=evidence[0].line if evidence and evidence[0].file == subject else None,
+        evidence=evidence,
+        assumptions=trace.assumptions,
+        violations=violations,
+        guard=violations[0].guard if violations else UNSET,
+    )
+
+
+def _check_stream(
+    subject: str, trace: OpenedTrace, limits: Limits, progress: CheckDetails, *, all_violations: bool
+) -> CheckedTrace:
+    """Check the events of a trace. `progress` gets their number, even if a later line is invalid."""
+    checker = trace.checker
+    account = Account()
+    remarks = [trace.remark]
+    rejections: list[Rejected] = []
+    try:
+        _check_events(trace, limits, rejections, all_violations=all_violations)
+    except Incomplete as end:
+        remarks.insert(0, str(end))
+    except INTERRUPTIONS as interruption:
+        account.gaps.append(make_gap(interruption, checker.events))
+    except InvalidInput as error:
+        if not rejections:
+            if trace.remark:
+                error.add_note(trace.remark)
+            raise
+        account.gaps.append(Gap(GapKind.UNREAD, shortened(str(error))))
+    finally:
+        progress.events = checker.events
+        progress.assumptions = checker.assumptions
         if isinstance(checker, OfRelease):
-            details.release = checker.release.label
-        if verdict in (Verdict.HOLDS, Verdict.VIOLATED):
-            lacking = checker.not_judged() if isinstance(checker, PartialChecker) else {}
-            details |= record_verdicts((each.id for each in checker.judged()), [violated] if violated else (), lacking)
-    message = "; ".join(filter(None, (message, remark)))
-    return reject_vacuous_pass(Result(subject, "check", verdict, violated, message, time.perf_counter() - started, details))
+            progress.release = checker.release.label
+    if not (checker.events or rejections or account.gaps):
+        raise InvalidInput(subject, None, "expected events after the first line, found none")
+
+    account.checked += [each.id for each in checker.judged()]
+    account.findings += [Finding(each.property, each.message) for each in rejections]
+    if isinstance(checker, PartialChecker):
+        account.outside = {name: why for name, why in checker.not_judged().items() if name not in account.checked}
+    details = CheckDetails()
+    if rejections:
+        details |= rejections[0].details(subject)
+        if all_violations:
+            details.violations = [_describe_rejection(subject, each) for each in rejections]
+    return CheckedTrace(checker.events, account, checker.assumptions, remarks, details)
 
 
 def _describe_rejection(subject: str, violation: Rejected) -> PropertyViolation:
     return PropertyViolation(violation.property, violation.message, violation.details(subject).evidence or [])
 
 
-def _build_result(subject: str, judged: TraceVerdicts, seconds: float, details: CheckDetails) -> Result:
-    """Return the result of a trace that was checked as a whole."""
-    first = judged.violations[0] if judged.violations else None
-    verdicts = set(judged.properties.values())
-    verdict = next((each for each in (Verdict.VIOLATED, Verdict.UNKNOWN) if each in verdicts), Verdict.HOLDS)
-    evidence = [*first.evidence] if first else []
-    message = "; ".join(filter(None, (first and shortened(first.reason), judged.remark)))
-    violations = [
-        PropertyViolation(each.property, shortened(each.reason), [*each.evidence], each.guard or UNSET, each.advice or UNSET)
-        for each in judged.violations
-    ]
-    details |= CheckDetails(
-        events=judged.events,
-        line=evidence[0].line if evidence and evidence[0].file == subject else None,
-        evidence=evidence,
-        assumptions=judged.assumptions,
-        properties=dict(judged.properties),
-        not_judged=dict(judged.not_judged),
-        violations=violations,
-        guard=violations[0].guard if violations else UNSET,
-    )
-    return Result(subject, "check", verdict, first and first.property, message, seconds, details | judged.details)
-
-
-def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected] | None) -> None:
-    """Feed all events to the checker. Violations are collected in `found`; without it, the first one is raised."""
+def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected], *, all_violations: bool) -> None:
+    """Feed the events to the checker, and collect the violations in `found`."""
     checker = recording.checker
     take = checker.take
     for first, block in recording.reader.blocks():
@@ -321,10 +343,8 @@ def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected] 
             except RecursionError as error:  # since Python 3.14 decoders nest deeper than functions can
                 raise InvalidInput(*recording.place(line), "expected values that are nested less deeply") from error
             except Rejected as violation:
-                if found is None:
-                    raise
                 found.append(violation)
-                if violation.is_last:
+                if violation.is_last or not all_violations:
                     return
                 checker.events += 1
             if checker.events % EVENTS_BETWEEN_LIMITS == 0:

@@ -15,9 +15,13 @@ from kubeproof.conformance.histories.frontier import Found, OutOfSteps, search
 from kubeproof.conformance.histories.history import History, Operation, partition_history
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.histories.witness import is_witness
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
 
+LINEARIZABLE = "linearizable"
 FIRST_STEPS = 10_000
 STEPS_GROWTH = 8
 MOST_STEPS = FIRST_STEPS * STEPS_GROWTH**4
@@ -25,15 +29,28 @@ MOST_STEPS = FIRST_STEPS * STEPS_GROWTH**4
 
 
 class Linearizability(NamedTuple):
-    """The verdict on a history, with its evidence."""
+    """What the search has found in a history."""
 
-    verdict: Verdict
     orders: list[list[Operation]]
     """A confirmed linearization of each part that was decided. It is empty for a violation."""
     explanation: Explanation | None = None
-    """It is set exactly if the verdict is `violated`."""
+    """The conflict, if a part has no legal order."""
     limit: str = ""
-    """It names the limit exactly if the verdict is `unknown`."""
+    """The limit that has left a part undecided, if one has."""
+
+    @property
+    def verdict(self) -> Verdict:
+        """Whether the history is linearizable."""
+        return decide(self.make_account()).verdict
+
+    def make_account(self) -> Account:
+        """Return the account of the search. The object of a finding is the operation that no order can include."""
+        if self.explanation is not None:
+            stuck = self.explanation.stuck
+            return Account(findings=[Finding(LINEARIZABLE, "no order is legal", objects=(stuck,), step=stuck.line)])
+        if self.limit:
+            return Account(gaps=[Gap(GapKind.LIMIT, self.limit, (LINEARIZABLE,))])
+        return Account(checked=[LINEARIZABLE])
 
 
 def judge(model: Model, history: History, limits: Limits) -> Linearizability:
@@ -54,13 +71,13 @@ def judge(model: Model, history: History, limits: Limits) -> Linearizability:
                 break
             else:
                 if found.stuck is not None:
-                    return Linearizability(Verdict.VIOLATED, [], explain(model, part, found, limits))
+                    return Linearizability([], explain(model, part, found, limits))
                 orders.append(_confirm_order(model, part, found))
         parts = waiting
         steps = steps * STEPS_GROWTH
         if parts and steps > MOST_STEPS:
             limit = f"limit of {MOST_STEPS:,} steps for one search reached"
-    return Linearizability(Verdict.UNKNOWN if limit else Verdict.HOLDS, orders, limit=limit)
+    return Linearizability(orders, limit=limit)
 
 
 def _confirm_order(model: Model, part: History, found: Found) -> list[Operation]:

@@ -9,31 +9,31 @@ from __future__ import annotations
 from kubeproof.conformance.histories.contradictable import is_contradictable
 from kubeproof.conformance.histories.explain import Explanation, describe_operation
 from kubeproof.conformance.histories.history import NEVER, History, Operation
-from kubeproof.conformance.histories.judge import judge
+from kubeproof.conformance.histories.judge import LINEARIZABLE, judge
 from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import TraceVerdicts, Violation
+from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict, shortened
-
-LINEARIZABLE = "linearizable"
+from kubeproof.conformance.run.verdict import shortened
 
 
-def check_history_file(path: str, model: Model, history: History, limits: Limits) -> TraceVerdicts:
+def check_history_file(path: str, model: Model, history: History, limits: Limits) -> CheckedTrace:
     """Check the history that was read from `path`."""
-    verdict, orders, explanation, limit = judge(model, history, limits)
-    if verdict is Verdict.HOLDS and not is_contradictable(model, orders):
+    found = judge(model, history, limits)
+    account = found.make_account()
+    details = CheckDetails()
+    if explanation := found.explanation:
+        reason = shortened(explanation.format_reason(model))
+        account.findings[0] = account.findings[0]._replace(message=reason, evidence=_collect_evidence(path, model, explanation))
+        details.legal_prefix = [describe_operation(model, operation) for operation in explanation.prefix]
+        details.core = [_report_operation(model, operation) for operation in explanation.core]
+    elif account.checked and not is_contradictable(model, found.orders):
         is_completed = any(operation.end != NEVER for operation in history)
         lacking = "no response that could be wrong, such as that of a read" if is_completed else "no successful operation"
-        return TraceVerdicts(len(history), {}, not_judged={LINEARIZABLE: lacking})
-    if explanation is None:
-        return TraceVerdicts(len(history), {LINEARIZABLE: verdict}, remark=limit)
-    reason = f"line {explanation.stuck.line}: {shortened(explanation.format_reason(model))}"
-    violation = Violation(LINEARIZABLE, reason, _collect_evidence(path, model, explanation))
-    prefix = [describe_operation(model, operation) for operation in explanation.prefix]
-    core = [_report_operation(model, operation) for operation in explanation.core]
-    return TraceVerdicts(len(history), {LINEARIZABLE: verdict}, [violation], details=CheckDetails(legal_prefix=prefix, core=core))
+        account = Account(outside={LINEARIZABLE: lacking})
+    return CheckedTrace(len(history), account, details=details)
 
 
 def _report_operation(model: Model, operation: Operation) -> ClientOperation:

@@ -4,20 +4,21 @@ To support a format of trace or log, a system defines a record that says how to 
 catalogue.py. So check/ needs to know no system. There are three kinds of record:
 
 - Format streams: a Reader yields events, and a Checker takes them one by one, raising Rejected at a violation.
-- WholeFormat is for checks that need the entire file, such as linearizability. Its function returns a `TraceVerdicts`.
+- WholeFormat is for checks that need the entire file, such as linearizability. Its function returns a `CheckedTrace`.
 - FolderFormat is the same for a folder.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol, runtime_checkable
+from typing import Any, NamedTuple, Protocol, cast, runtime_checkable
 
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, RejectionDetails
+from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.release import Release
 
 
@@ -89,13 +90,13 @@ class Format(NamedTuple):
     name: str
     recognises: Callable[[bytes], bool]
     """Whether a line has this format. The first recognised line of a file decides."""
-    open: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | TraceVerdicts]
+    open: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | CheckedTrace]
     """Opens a file, or checks it right away. All formats are loaded for every file, so this imports the checker itself."""
     begins: str
     """Describes a recognised line, for error messages."""
     system: str | None = None
     """Distinguishes the formats named `run`, of which each system has one."""
-    merge: Callable[[Sequence[Recording], Limits], OpenedTrace | TraceVerdicts] | None = None
+    merge: Callable[[Sequence[Recording], Limits], OpenedTrace | CheckedTrace] | None = None
     """Opens the traces of several servers as one."""
     remark: Callable[[bytes], str] = lambda _: ""
     """Returns what users should know about a trace with this first line."""
@@ -109,37 +110,39 @@ class Format(NamedTuple):
     """Whether `open` and `remark` have the further argument `release`: the reference then stands in for that Kubernetes."""
 
 
-class Violation(NamedTuple):
-    """A violated property of a trace that is checked as a whole. `reason` is one sentence.
-
-    `guard` is the guard of a specification that forbids it. `advice` says whether the system allows it, and what to do.
-    `hazard` is the id of the released system's known flaw that explains it, if one does.
-    """
-
-    property: str
-    reason: str
-    evidence: Sequence[Evidence] = ()
-    guard: FailedGuard | None = None
-    advice: str = ""
-    hazard: str = ""
+TraceFinding = Finding[Hashable, Evidence]
+"""A finding in a trace. Its `step` is the line that completes it, if the message should start with that."""
 
 
-class TraceVerdicts(NamedTuple):
-    """The outcome of checking a trace as a whole: a verdict for each property, and the violations, the main one first.
+def cite_finding(finding: Finding[Any, Any]) -> str:
+    """Return the message of a finding in a trace, with its line."""
+    return finding.message if finding.step is None else f"line {finding.step}: {finding.message}"
 
-    `not_judged` has the other properties, each with what the trace lacks. `remark` is what users should know, such as the limit
-    that has left a property `unknown`. `details` are added to those of the result. For a folder, `files` are those that the
-    format has recognised; the result names all others as skipped.
+
+class CheckedTrace(NamedTuple):
+    """The outcome of checking a trace, from whose account check/ derives the verdicts.
+
+    A property for which the trace lacks data is outside the claim. `remarks` are what users should know, whatever the verdict is.
+    `details` are added to those of the result. For a folder, `files` are those that the format has recognised; the result names
+    all others as skipped.
     """
 
     events: int
-    properties: Mapping[str, Verdict]
-    violations: Sequence[Violation] = ()
+    account: Account
     assumptions: int = 0
-    remark: str = ""
+    remarks: Sequence[str] = ()
     details: CheckDetails = CheckDetails()
-    not_judged: Mapping[str, str] = {}
     files: Sequence[str] = ()
+
+    @property
+    def findings(self) -> list[TraceFinding]:
+        """The findings of the account, whose evidence is lines."""
+        return cast("list[TraceFinding]", self.account.findings)
+
+    @property
+    def violations(self) -> list[TraceFinding]:
+        """The findings without an excuse."""
+        return [finding for finding in self.findings if finding.excuse is None]
 
 
 class WholeFormat(NamedTuple):
@@ -148,13 +151,13 @@ class WholeFormat(NamedTuple):
     name: str
     recognises: Callable[[bytes], bool]
     """Whether a line has this format. It gets the line as it is in the file, with any prefix of a logger."""
-    judge: Callable[[str, Iterator[bytes], Limits], TraceVerdicts]
+    judge: Callable[[str, Iterator[bytes], Limits], CheckedTrace]
     """Checks a file."""
     begins: str
     """Describes a recognised line, for error messages."""
     with_model: Callable[[Any], WholeFormat] | None = None
     """Returns this format with another sequential model of the recorded object, for `--model`."""
-    merge: Callable[[Sequence[Recording], Limits], TraceVerdicts] | None = None
+    merge: Callable[[Sequence[Recording], Limits], CheckedTrace] | None = None
     """Checks several files as one."""
     recognises_start: Callable[[bytes], bool] = lambda _: False
     """Whether the first bytes of a file have this format. Its blocks may then end within a line."""
@@ -169,7 +172,7 @@ class FolderFormat(NamedTuple):
 
     name: str
     recognises: Callable[[Path, Limits], bool]
-    judge: Callable[[Path, Limits], TraceVerdicts]
+    judge: Callable[[Path, Limits], CheckedTrace]
     contains: str
     takes_invariants: bool = False
     with_model: Callable[[Any], FolderFormat] | None = None

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Generic, Literal, Protocol, TypeVar
 
 from msgspec import Meta, Struct, field, json
 
-from kubeproof.conformance.run.format import Checker, Format, Reader, TraceVerdicts
+from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -168,7 +168,7 @@ def _is_header(line: bytes) -> bool:
 
 
 def make_run_format(
-    system: str, open_: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | TraceVerdicts]
+    system: str, open_: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | CheckedTrace]
 ) -> Format:
     """Return the format of a system's Runs."""
 

@@ -17,10 +17,11 @@ from kubeproof.conformance.conform.apiserver.faults import COMPACTED
 from kubeproof.conformance.conform.apiserver.journal import Entry
 from kubeproof.conformance.conform.apiserver.resources import NAMESPACES
 from kubeproof.conformance.conform.apiserver.shrinking import Finding, check_entries
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.details.apiserver import Guarantee
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.systems.kubernetes.logs.facts import properties
+from kubeproof.conformance.systems.kubernetes.logs import hazards
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SPARES_OLD_ETCD, SUCCEEDS, Property
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE, lacks_fix
@@ -31,7 +32,7 @@ HAZARD = "hazard"
 """The verdict of a row that only known hazards violate."""
 LOSES_DELETION = "old_etcd_loses_deletion"
 FAILS_WATCHES = "old_etcd_fails_watches"
-HAZARDS = properties.HAZARDS | {
+HAZARDS = {id_: hazard.effect for id_, hazard in hazards.HAZARDS.items()} | {
     LOSES_DELETION: "etcd before 3.4.34 and 3.5.16 hides a compacted deletion, so a cache keeps the object (etcd#18089).",
     FAILS_WATCHES: "On etcd before 3.4.31 and 3.5.13, streaming lists fail, and so do the watches that a server turns into them.",
 }
@@ -92,15 +93,16 @@ def _add_rules(assessment: Assessment, resource: str, entries: Sequence[Entry]) 
         assessment.doubts |= {guarantee.id: f"a response is malformed: {problem}" for guarantee in assessment.guarantees}
         return
     assert isinstance(verdicts.details, CheckDetails)
+    decision = decide(verdicts.account)
     comparisons = verdicts.details.comparisons or {}
     assessment.findings += [finding for finding in findings if finding.property in comparisons]
     for id_ in _list_decided_by(resource):
         count = comparisons.get(id_, 0)
         assessment.comparisons[id_] += count
-        is_undecided = verdicts.properties.get(id_, Verdict.UNKNOWN) is Verdict.UNKNOWN
+        is_undecided = decision.properties.get(id_, Verdict.UNKNOWN) is Verdict.UNKNOWN
         is_optional = id_ == GENERATION or resource == NAMESPACES.name
         if is_undecided and (count or not is_optional):
-            assessment.doubts[id_] = f"{resource}: {verdicts.not_judged.get(id_) or verdicts.remark}"
+            assessment.doubts[id_] = f"{resource}: {decision.not_judged.get(id_)}"
 
 
 def _list_decided_by(resource: str) -> list[str]:

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.apiserver.client import WRITE_METHODS
 from kubeproof.conformance.conform.apiserver.journal import FAULT, FIRST_LINE, Entry, encode_run
-from kubeproof.conformance.run.format import Recording, TraceVerdicts
+from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.logs.hazards import HAZARDS
 
 LINES_MAX = 25_000
 """The search for one excerpt ends when the rules have read so many lines."""
@@ -36,13 +36,13 @@ class Finding(NamedTuple):
         return {entry.key for entry, _ in self.evidence if entry.key}
 
 
-def check_entries(name: str, entries: Sequence[Entry]) -> tuple[TraceVerdicts, list[Finding]]:
+def check_entries(name: str, entries: Sequence[Entry]) -> tuple[CheckedTrace, list[Finding]]:
     """Check the entries of one resource. Raises InvalidInput if a response is malformed."""
     verdicts = check_recordings([Recording(name, iter([encode_run(entries)]))], Limits(), rules=())
     findings = []
     for violation in verdicts.violations:
         evidence = [(entries[item.line - FIRST_LINE], item.what) for item in violation.evidence if item.line]
-        findings.append(Finding(violation.property, re.sub(r"^line \d+: ", "", violation.reason), evidence, violation.hazard))
+        findings.append(Finding(violation.property, violation.message, evidence, violation.code))
     return verdicts, findings
 
 

@@ -25,6 +25,7 @@ from kubeproof.conformance.conform.store.probe import (
 from kubeproof.conformance.conform.store.writes import decode_conflict
 from kubeproof.conformance.record.etcd.client import JSON, Failed
 from kubeproof.conformance.record.etcd.shared import KEYS, MEMBER, Requests
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.run import Event, Header, RunWriter
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.histories.exchanges import forget_versions
@@ -82,14 +83,14 @@ def _check_history(probe: Probe, round_: int) -> None:
             for result in results:
                 result.previous = None  # kine returns the deleted pair unasked, and Kubernetes does not read it.
             forget_versions((response.range, *results))
-        checked = judge(recording, probe.limits)
+        checked = decide(judge(recording, probe.limits).account)
     except InvalidInput as error:
         raise Violated(str(error)) from None
     for violation in checked.violations:
         if violation.property == LINEARIZABLE:
-            raise Violated(violation.reason)
+            raise Violated(violation.message)
     if checked.properties.get(LINEARIZABLE) is not Verdict.HOLDS:
-        raise Undecided(checked.not_judged.get(LINEARIZABLE) or checked.remark)
+        raise Undecided(checked.not_judged[LINEARIZABLE])
 
 
 def _record(probe: Probe, round_: int) -> list[Event]:

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.format import FolderFormat, TraceVerdicts, WholeFormat
+from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import make_run_format
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -22,7 +22,7 @@ def _is_report(folder: Path, _: Limits) -> bool:
     return any(folder.glob("client-*/operations.json*"))
 
 
-def _check_report(folder: Path, limits: Limits) -> TraceVerdicts:
+def _check_report(folder: Path, limits: Limits) -> CheckedTrace:
     from kubeproof.conformance.systems.etcd.histories.judge import judge
     from kubeproof.conformance.systems.etcd.histories.long import check_long_report
     from kubeproof.conformance.systems.etcd.histories.report import list_report_files, read_report
@@ -32,7 +32,7 @@ def _check_report(folder: Path, limits: Limits) -> TraceVerdicts:
     return judged._replace(files=[*map(str, list_report_files(folder))])
 
 
-def _check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
+def _check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
     from kubeproof.conformance.systems.etcd.histories.judge import judge
     from kubeproof.conformance.systems.etcd.histories.run import read_run
 
@@ -45,7 +45,7 @@ def _is_response(line: bytes) -> bool:
     return b'"cluster_id"' in line and b'eader":{' in line.replace(b" ", b"")
 
 
-def _check_responses(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
+def _check_responses(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
     from kubeproof.conformance.systems.etcd.histories.etcdctl import read_etcdctl_output
     from kubeproof.conformance.systems.etcd.histories.judge import judge
 
@@ -56,13 +56,13 @@ _ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:')
 _TABLE = re.compile(rb"\|\s+ENDPOINT\s+\|")
 
 
-def _check_members(path: str, blocks: Iterator[bytes], _limits: Limits) -> TraceVerdicts:
+def _check_members(path: str, blocks: Iterator[bytes], _limits: Limits) -> CheckedTrace:
     from kubeproof.conformance.systems.etcd.members import compare_members
 
     return compare_members(path, blocks)
 
 
-def _reject_table(path: str, _blocks: Iterator[bytes], _limits: Limits) -> TraceVerdicts:
+def _reject_table(path: str, _blocks: Iterator[bytes], _limits: Limits) -> CheckedTrace:
     raise InvalidInput(path, 1, "expected the output of etcdctl endpoint with -w json, got a table, which has no revisions")
 
 
@@ -70,7 +70,7 @@ def _is_operation(line: bytes) -> bool:
     return line.lstrip(b"{ ").startswith(b'"ClientId":')
 
 
-def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> TraceVerdicts:
+def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> CheckedTrace:
     """Reject a single file of a report: the revisions in its responses depend on the requests of the other clients."""
     raise InvalidInput(path, 1, "expected the folder of the report, which has the operations of all clients, got those of one")
 

@@ -16,10 +16,12 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import Struct, field
 
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import TraceVerdicts, Violation
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 SAME_REVISION = "same_revision"
 SAME_HASH = "same_hash"
@@ -67,37 +69,35 @@ class _Observation(NamedTuple):
     sample: int = 0
 
 
-def compare_members(path: str, blocks: Iterator[bytes]) -> TraceVerdicts:
+def compare_members(path: str, blocks: Iterator[bytes]) -> CheckedTrace:
     """Compare the members of each cluster. Raises InvalidInput."""
     observations = [*_read_observations(path, b"".join(blocks).decode(errors="replace"))]
     groups: defaultdict[Hashable, list[_Observation]] = defaultdict(list)
     for observation in observations:
         groups[observation.promise, observation.cluster, observation.point, observation.sample].append(observation)
-    properties: dict[str, Verdict] = {}
-    violations = []
+    account = Account()
     uncompared = dict.fromkeys((observation.promise, observation.member) for observation in observations)
     for first, *others in groups.values():
         if any(observation.member != first.member for observation in others):
-            properties.setdefault(first.promise, Verdict.HOLDS)
+            account.checked.append(first.promise)
             for observation in (first, *others):
                 uncompared.pop((observation.promise, observation.member), None)
         if any(observation.value != first.value for observation in others):
-            properties[first.promise] = Verdict.VIOLATED
-            violations.append(_describe_divergence([first, *others]))
-    names = dict.fromkeys(str(member) for guarantee, member in uncompared if guarantee in properties)
+            account.findings.append(_describe_divergence([first, *others]))
+    names = dict.fromkeys(str(member) for guarantee, member in uncompared if guarantee in account.checked)
     remark = shortened(f"not compared with another member: {', '.join(names)}") if names else ""
-    unchecked = {name: lacking for name, lacking in LACKING.items() if name not in properties}
-    return TraceVerdicts(len(observations), properties, violations, remark=remark, not_judged=unchecked)
+    account.outside = {name: lacking for name, lacking in LACKING.items() if name not in account.checked}
+    return CheckedTrace(len(observations), account, remarks=[remark])
 
 
-def _describe_divergence(group: list[_Observation]) -> Violation:
+def _describe_divergence(group: list[_Observation]) -> TraceFinding:
     """Return the violation for a group that disagrees. It starts with the member whose value is the rarest."""
     counts = Counter(observation.value for observation in group)
     ordered = sorted(group, key=lambda observation: counts[observation.value])
     odd = ordered[0]
     usual = next(observation for observation in reversed(ordered) if observation.value != ordered[0].value)
     reason = f"members have diverged: at {odd.point}, {odd.member} has {odd.value}, but {usual.member} has {usual.value}"
-    return Violation(odd.promise, reason, [observation.evidence for observation in ordered])
+    return Finding(odd.promise, reason, objects=(odd.member,), evidence=[observation.evidence for observation in ordered])
 
 
 def _read_observations(path: str, text: str) -> Iterator[_Observation]:

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from kubeproof.conformance.histories.judged import LINEARIZABLE, check_history_file
+from kubeproof.conformance.histories.judged import check_history_file
 from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import TraceVerdicts
+from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.jepsen.entries import Entry, choose_model, decode_text, pair_operations, read_edn_entries
 from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
 from kubeproof.conformance.systems.jepsen.store import find_histories
@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.jepsen.versions import extract_versions, is_v
 ISOLATION = "transactions were checked for strict serializability; for weaker isolation levels, such as read committed, use Elle"
 
 
-def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> TraceVerdicts:
+def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> CheckedTrace:
     """Check a history against the model, or if that is None, against the one that its operations suggest."""
     all_entries = list(entries)
     if model is None and is_versioned(all_entries):
@@ -46,30 +46,25 @@ def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
                     path, operation.line, f"expected an operation of the model, got {all_entries[int(operation.call)]}"
                 )
     result = check_history_file(path, model, history, limits)
-    if model is not MODELS["transactions"] or not result.properties:
+    if model is not MODELS["transactions"] or result.account.outside:
         return result
-    remark = "; ".join(filter(None, (result.remark, ISOLATION)))
-    return result._replace(remark=remark, details=result.details | CheckDetails(isolation="strict-serializable"))
+    return result._replace(remarks=[ISOLATION], details=result.details | CheckDetails(isolation="strict-serializable"))
 
 
-def check_store_folder(folder: Path, model: Model | None, limits: Limits) -> TraceVerdicts:
+def check_store_folder(folder: Path, model: Model | None, limits: Limits) -> CheckedTrace:
     """Check each history of a folder. The result is that of the first violated one, or else of the first undecided one."""
-    results: dict[Path, TraceVerdicts] = {}
+    results: dict[Path, CheckedTrace] = {}
     for path in (histories := find_histories(folder)):
         read = read_json_entries if ".json" in path.suffixes else read_edn_entries
         entries = read(str(path), decode_text(str(path), read_blocks(str(path), limits)))
         results[path] = check_entries(str(path), entries, model, limits)
         if results[path].violations:
             break
-    path, worst = min(results.items(), key=lambda item: (not item[1].violations, _holds(item[1])))
-    if _holds(worst):
+    path, worst = min(results.items(), key=lambda item: (not item[1].violations, bool(item[1].account.checked)))
+    if worst.account.checked:
         checked = str(path.relative_to(folder)) if len(results) == 1 else f"{len(results)} histories"
-        remarks = [f"checked {checked}", *dict.fromkeys(result.remark for result in results.values())]
+        remarks = [f"checked {checked}", *(remark for result in results.values() for remark in result.remarks)]
     else:
-        remarks = [f"in {path.relative_to(folder)}", worst.remark]
+        remarks = [f"in {path.relative_to(folder)}", *worst.remarks]
     events = sum(result.events for result in results.values())
-    return worst._replace(events=events, remark="; ".join(filter(None, remarks)), files=[*map(str, histories)])
-
-
-def _holds(result: TraceVerdicts) -> bool:
-    return result.properties.get(LINEARIZABLE) is Verdict.HOLDS
+    return worst._replace(events=events, remarks=remarks, files=[*map(str, histories)])

@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.run.format import FolderFormat, TraceVerdicts, WholeFormat
+from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.jepsen.store import find_histories
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def _check_file(
     read: Callable[[str, str], Iterator[Entry]], model: Model | None, path: str, blocks: Iterator[bytes], limits: Limits
-) -> TraceVerdicts:
+) -> CheckedTrace:
     from kubeproof.conformance.systems.jepsen.check import check_entries
     from kubeproof.conformance.systems.jepsen.entries import decode_text
 
@@ -40,7 +40,7 @@ def _make_format(name: str, recognises: Callable[[bytes], bool], read: Any, begi
 
 
 def _make_store_format(model: Model | None) -> FolderFormat:
-    def check(folder: Path, limits: Limits) -> TraceVerdicts:
+    def check(folder: Path, limits: Limits) -> CheckedTrace:
         from kubeproof.conformance.systems.jepsen.check import check_store_folder
 
         return check_store_folder(folder, model, limits)

@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.format import Checker, Format, OpenedTrace, Reader, Recording, TraceVerdicts
+from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, OpenedTrace, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.run import RunReader, make_run_format
@@ -68,13 +68,13 @@ def _is_etcd_trace_line(line: bytes) -> bool:
 
 def _check_facts(
     recordings: Sequence[Recording], limits: Limits, *, merges: bool = True, clock_skew: float | None = None
-) -> TraceVerdicts:
+) -> CheckedTrace:
     from kubeproof.conformance.systems.raft.facts.judge import judge
 
     return judge(recordings, limits, merges=merges, clock_skew=clock_skew)
 
 
-def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
+def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
     return _check_facts([Recording(path, blocks)], limits, merges=False)
 
 

@@ -1,4 +1,4 @@
-"""The entry point for checking a client history of etcd: it gives a separate verdict for each of etcd's guarantees.
+"""The entry point for checking a client history of etcd: it accounts for each of etcd's guarantees separately.
 
 It first checks linearizability (linearizable.py), and reconstructs the state of the store at every revision (timeline.py). The
 other guarantees are then checked against that (promises.py), even if one is already violated. A guarantee that nothing in the
@@ -10,11 +10,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain, islice
 
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import TraceVerdicts, Violation
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.etcd.histories import linearizable
 from kubeproof.conformance.systems.etcd.histories.causality import find_uncertain_keys
 from kubeproof.conformance.systems.etcd.histories.describe import describe_operation
@@ -41,7 +44,7 @@ MOST_OF_PREFIX = 1_000
 """The maximum number of operations before a conflict that the result lists."""
 
 
-def judge(recording: Recording, limits: Limits) -> TraceVerdicts:
+def judge(recording: Recording, limits: Limits) -> CheckedTrace:
     """Check a history. Raises InvalidInput if it does not cover the store from its start."""
     _require_new_store(recording)
     evidence = collect_watch_evidence(recording.watches)
@@ -70,38 +73,40 @@ def check_guarantees(
     known: Known,
     coverage: Coverage,
     limits: Limits,
-) -> TraceVerdicts:
-    """Check the other guarantees, given the result for linearizability, and return the verdicts of all."""
-    is_ordered = linearizability.verdict is Verdict.HOLDS
+) -> CheckedTrace:
+    """Check the other guarantees, given the result for linearizability, and return the account of all."""
+    is_ordered = linearizability.is_ordered
     lacking = find_unchecked_guarantees(recording, coverage, is_ordered=is_ordered)
     # A legal order has monotone revisions. Without one, causality would blame correct responses for a wrong one.
     skipped = {*recording.lacking, *recording.confirmed, "revision_monotone" if is_ordered else CAUSAL}
     if not coverage.past_reads:
         skipped.add("serializable_revision")
-    properties = {LINEARIZABLE: linearizability.verdict}
-    unchecked = {}
-    if is_ordered and LINEARIZABLE in lacking:
-        properties = {}
-        unchecked = {LINEARIZABLE: lacking[LINEARIZABLE]}
-    violations = []
+    account = Account(outside={name: lacking[name] for name in SUBJECTS if name in lacking})
     details = CheckDetails()
-    if linearizability.conflict is not None and explanation is not None:
-        violations.append(_report_conflict(recording, linearizability.conflict, explanation.core))
+    if linearizability.conflict is not None:
+        assert explanation is not None
+        account.findings.append(_report_conflict(recording, linearizability.conflict, explanation.core))
         details.core = [_report_operation(recording, operation) for operation in explanation.core]
         details.legal_prefix = [describe_operation(operation) for operation in explanation.prefix[-MOST_OF_PREFIX:]]
+    if linearizability.limit:
+        account.gaps.append(Gap(GapKind.LIMIT, linearizability.limit, (LINEARIZABLE,)))
+    else:
+        account.checked.append(LINEARIZABLE)
     for name in SUBJECTS:
         if name == LINEARIZABLE:
             continue
-        limits.check()
-        checked = GUARANTEES[name](recording, known) if name in GUARANTEES and name not in skipped else ()
-        broken = [*islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS)]
-        if not broken and name in lacking:
-            unchecked[name] = lacking[name]
+        try:
+            limits.check()
+        except LimitReached as limit:
+            account.gaps.append(Gap(GapKind.LIMIT, str(limit), (name,)))
             continue
-        properties[name] = Verdict.VIOLATED if broken else Verdict.HOLDS
-        violations += [Violation(name, reason, [Evidence(*recording.place(item), reason)]) for item, reason in broken]
-    remark = "; ".join(filter(None, (linearizability.limit, recording.remark)))
-    return TraceVerdicts(0, properties, violations, remark=remark, details=details, not_judged=unchecked)
+        checked = GUARANTEES[name](recording, known) if name in GUARANTEES and name not in skipped else ()
+        for item, reason in islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS):
+            place = recording.place(item)
+            account.findings.append(Finding(name, reason, objects=(place,), evidence=[Evidence(*place, reason)]))
+        account.checked.append(name)
+    account.checked = [name for name in account.checked if name not in lacking]
+    return CheckedTrace(0, account, remarks=[recording.remark], details=details)
 
 
 def _require_new_store(recording: Recording) -> None:
@@ -117,7 +122,7 @@ def _require_new_store(recording: Recording) -> None:
             raise InvalidInput(path, line, f"expected a history of a new store, its first revision is {first.answer.revision}")
 
 
-def _report_conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> Violation:
+def _report_conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> TraceFinding:
     """Return the violation, whose evidence is the wrong operation, the one that excludes it, and the rest of the core."""
     if conflict.other:
         others = [conflict.other]
@@ -125,7 +130,8 @@ def _report_conflict(recording: Recording, conflict: Conflict, core: Sequence[Op
         others = [op for op in recording.operations if op.answer.revision == conflict.revision and rank(op) == WRITES]
     involved = {id(op): op for op in (conflict.operation, *others[:1], *reversed(core))}
     evidence = [Evidence(*recording.place(op), describe_operation(op)) for op in involved.values()]
-    return Violation(LINEARIZABLE, shortened(f"{describe_operation(conflict.operation)}: {conflict}"), evidence)
+    reason = shortened(f"{describe_operation(conflict.operation)}: {conflict}")
+    return Finding(LINEARIZABLE, reason, objects=(recording.place(conflict.operation),), evidence=evidence)
 
 
 def _report_operation(recording: Recording, operation: Operation) -> ClientOperation:

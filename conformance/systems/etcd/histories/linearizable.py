@@ -14,7 +14,6 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.compactions import find_wrong_compaction
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Answer, Operation
 from kubeproof.conformance.systems.etcd.histories.order import (
@@ -29,12 +28,16 @@ from kubeproof.conformance.systems.etcd.histories.possible import find_contradic
 
 
 class Linearizability(NamedTuple):
-    """The verdict: `holds` with the order, `violated` with the conflict, or `unknown` with the limit that was reached."""
+    """A legal order, or the conflict that excludes one, or the limit that was reached."""
 
-    verdict: Verdict
     order: Sequence[OrderedOperation] = ()
     conflict: Conflict | None = None
     limit: str = ""
+
+    @property
+    def is_ordered(self) -> bool:
+        """Whether a legal order exists. The excerpt of a long history omits the order itself."""
+        return self.conflict is None and not self.limit
 
 
 def check_linearizability(
@@ -44,9 +47,9 @@ def check_linearizability(
     try:
         return _check_operations(operations, evidence, begin, limits)
     except Conflict as conflict:
-        return Linearizability(Verdict.VIOLATED, conflict=conflict)
+        return Linearizability(conflict=conflict)
     except (Undecided, LimitReached) as limit:
-        return Linearizability(Verdict.UNKNOWN, limit=str(limit))
+        return Linearizability(limit=str(limit))
 
 
 def _check_operations(
@@ -72,12 +75,12 @@ def _linearize(
     answered: Sequence[Operation], unknown: Sequence[Operation], evidence: Evidence, begin: InitialStore, limits: Limits
 ) -> Linearizability:
     try:
-        return Linearizability(Verdict.HOLDS, find_order(answered, unknown, evidence, begin, limits))
+        return Linearizability(find_order(answered, unknown, evidence, begin, limits))
     except (Conflict, Undecided):
         # The proof knows neither unrecorded clients nor the expiry of leases.
         if not (begin.is_shared or begin.expiring) and (certain := find_contradiction(answered, unknown, limits)):
             raise certain from None
-        return Linearizability(Verdict.HOLDS, find_order(answered, unknown, {}, begin, limits))
+        return Linearizability(find_order(answered, unknown, {}, begin, limits))
 
 
 def _make_compaction_stand_ins(compactions: Sequence[Operation], last: int) -> list[tuple[Operation, Operation]]:

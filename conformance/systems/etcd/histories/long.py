@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubeproof.conformance.run.format import TraceVerdicts
+from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.systems.etcd.histories.judge import check_guarantees
@@ -25,7 +25,7 @@ COMPRESSION_RATIO = 10
 """The approximate ratio of the length of a text to that of its compressed file."""
 
 
-def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> TraceVerdicts | None:
+def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> CheckedTrace | None:
     """Check a long report. Returns None if the fast path does not apply."""
     files = [find_client_files(folder, name) for name in ("operations.json", "serializable.json", "watch.json")]
     length = sum(path.stat().st_size * (COMPRESSION_RATIO if path.suffix == ".gz" else 1) for paths in files for path in paths)

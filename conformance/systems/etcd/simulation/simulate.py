@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
 from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import record_verdicts
@@ -131,10 +132,10 @@ class _Simulation:
             watchers = self._run_workload()
             if panics := [*find_panics(self._cluster.etcd)]:
                 return self._report_violations(panics)
-            checked = judge(read_run("", iter([bytes(self._lines.written)])), self._limits)
+            checked = decide(judge(read_run("", iter([bytes(self._lines.written)])), self._limits).account)
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._collect_details())
-        in_history = [(violation.property, violation.reason) for violation in checked.violations]
+        in_history = [(violation.property, violation.message) for violation in checked.violations]
         lacking = {**checked.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
         lacking = {name: why for name, why in lacking.items() if name not in ALWAYS_CHECKED}
         held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS and name not in ALWAYS_CHECKED]
@@ -142,9 +143,9 @@ class _Simulation:
         if violations := [*in_history, *self._members.broken, *check_convergence(self._cluster.etcd, watchers)]:
             return self._report_violations(violations, held, lacking)
         unknown = [name for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN]
-        details = self._collect_details() | record_verdicts(held, (), lacking | dict.fromkeys(unknown, checked.remark))
+        details = self._collect_details() | record_verdicts(held, (), lacking | dict.fromkeys(unknown, checked.explain()))
         if unknown:
-            return Outcome(Verdict.UNKNOWN, unknown[0], checked.remark, details)
+            return Outcome(Verdict.UNKNOWN, unknown[0], checked.explain(), details)
         return Outcome(Verdict.HOLDS, None, "", details)
 
     def _report_violations(

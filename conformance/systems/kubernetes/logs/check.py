@@ -7,14 +7,15 @@ package's docstring follows one line through these stages.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing, nullcontext
 from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.format import Recording, TraceVerdicts
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Sighting
@@ -28,8 +29,9 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Source
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import StreamReader
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.verdicts import add_invariant_verdicts, build_log_result
+from kubeproof.conformance.systems.kubernetes.logs.verdicts import build_log_result, list_findings
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
+from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -51,17 +53,20 @@ def check_recordings(
     rules: Sequence[OfCluster] | None = None,
     jobs: int = 1,
     custom_controllers: Sequence[str] = (),
-) -> TraceVerdicts:
+    allowed_hazards: Collection[str] = (),
+) -> CheckedTrace:
     """Check files that belong to one history. Their blocks may end inside of a line.
 
     `cache_lag_s`, `scheduler_profiles` and `rules` are the Settings of the rules about controllers. Long audit logs are read by
     `jobs` processes, and then checked by two. The writes of `custom_controllers` are not compared with the reference.
+    `allowed_hazards` are the ids in hazards.py that excuse a finding. A limit may be raised, or be a gap after some findings.
     """
     settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
-    checker = LogChecker([*map(_make_invariant_rule, invariants)], settings)
+    checker = LogChecker([*map(_make_invariant_rule, invariants)], settings, allowed_hazards)
     components = ComponentLogs()
     sources = [found for path, chunks in recordings if (found := open_source(path, chunks, components, limits))]
     files = Sources(sources, components)
+    names = [invariant.name for invariant in invariants]
     try:
         if [file.reader for file in sources] == [StreamReader]:
             _follow(checker, files)
@@ -70,16 +75,21 @@ def check_recordings(
                 _check_sorted(checker, files, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.locate(error.place), str(error)) from error
-    result = add_invariant_verdicts(
-        build_log_result(checker, files, components), checker, files, [invariant.name for invariant in invariants]
-    )
+    except INTERRUPTIONS as interruption:
+        checker.findings.abort()
+        account = Account(findings=[*list_findings(checker, files, names)], gaps=[make_gap(interruption, 0)])
+        return CheckedTrace(files.events, account, files=[*files.paths, *components.paths])
+    result = build_log_result(checker, files, components, names)
     # A Run is no audit log: its controllers are the reference itself.
     if files.have_audit_log and checker.context.audited.has_controllers:
         from kubeproof.conformance.systems.kubernetes.logs.explanations import add_explanations
 
-        with pause_collector():
-            result = add_explanations(result, checker, files, cache_lag_s, custom_controllers, jobs, limits)
-    return result._replace(files=[*(file.path for file in sources), *components.paths])
+        try:
+            with pause_collector():
+                result = add_explanations(result, checker, files, cache_lag_s, custom_controllers, jobs, limits)
+        except INTERRUPTIONS as interruption:
+            result.account.gaps.append(make_gap(interruption, properties=(EXPLAINED.id,)))
+    return result._replace(files=[*files.paths, *components.paths])
 
 
 def _make_invariant_rule(invariant: Invariant) -> Callable[[Shared], Rule]:
@@ -116,6 +126,6 @@ def _follow(checker: LogChecker, files: Sources) -> None:
             for fact in facts:
                 if isinstance(fact, Sighting):
                     checker.follow(fact)
-            if any(checker.findings.found.values()):
+            if checker.findings.has_violation:
                 break
     checker.finish()

@@ -19,10 +19,10 @@ import msgspec
 
 from kubeproof.conformance.run.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import TraceVerdicts, Violation
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Finding, Status
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
@@ -52,14 +52,14 @@ ADVICE = (
 
 
 def add_explanations(
-    result: TraceVerdicts,
+    result: CheckedTrace,
     checker: LogChecker,
     files: Sources,
     lag_s: float | None,
     custom: Collection[str],
     jobs: int,
     limits: Limits,
-) -> TraceVerdicts:
+) -> CheckedTrace:
     """Return a result with the account of all writes of built-in controllers."""
     calls = _decode_calls(chain.from_iterable(checker.context.exchanges))
     if checker.context.audited.provider == GKE:
@@ -71,20 +71,24 @@ def add_explanations(
     result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
     proven = [write for write in listed if write.doubt is None]
     if proven:
-        violations = [*result.violations, *[_build_violation(write, files) for write in proven[:KEPT]]]
-        return result._replace(properties={**result.properties, EXPLAINED.id: Verdict.VIOLATED}, violations=violations)
-    if listed and listed[0].status != Status.UNDECIDED:
-        first = listed[0]
-        where = f"{first.file}:{first.line}" if files.are_several else f"line {first.line}"
-        remark = "; ".join(filter(None, (f"{where}: {first.what} ({first.doubt})", result.remark)))
-        return result._replace(properties={**result.properties, EXPLAINED.id: Verdict.UNKNOWN}, remark=remark)
-    if findings:
+        result.account.findings += [_build_violation(write, files) for write in proven[:KEPT]]
+    elif listed and listed[0].status != Status.UNDECIDED:
+        doubt = _cite_doubt(listed[0], files)
+        result.account.gaps.insert(0, Gap(GapKind.UNSETTLED, doubt, (EXPLAINED.id,)))
+    elif findings:
         ((why, _),) = Counter(finding.doubt for finding in findings).most_common(1)
         lack = f"{len(findings):,} {'write' if len(findings) == 1 else 'writes'} could not be checked: {why}"
-        return result._replace(not_judged={**result.not_judged, EXPLAINED.id: lack})
-    if any(status is Status.EXPLAINED for _, status in account.counts):
-        return result._replace(properties={**result.properties, EXPLAINED.id: Verdict.HOLDS})
-    return result._replace(not_judged={**result.not_judged, EXPLAINED.id: f"it needs {EXPLAINED.needs}"})
+        result.account.outside[EXPLAINED.id] = lack
+    elif any(status is Status.EXPLAINED for _, status in account.counts):
+        result.account.checked.append(EXPLAINED.id)
+    else:
+        result.account.outside[EXPLAINED.id] = f"it needs {EXPLAINED.needs}"
+    return result
+
+
+def _cite_doubt(write: UnexplainedWrite, files: Sources) -> str:
+    where = f"{write.file}:{write.line}" if files.are_several else f"line {write.line}"
+    return f"{where}: {write.what} ({write.doubt})"
 
 
 def _require_known(custom: Iterable[str], account: Account) -> None:
@@ -198,7 +202,9 @@ def _list_write(finding: Finding, files: Sources) -> UnexplainedWrite:
     )
 
 
-def _build_violation(write: UnexplainedWrite, files: Sources) -> Violation:
-    reason = write.what if files.are_several else f"line {write.line}: {write.what}"
+def _build_violation(write: UnexplainedWrite, files: Sources) -> TraceFinding:
+    step = None if files.are_several else write.line
     evidence = Evidence(write.file, write.line, "the reference sends this write from no recent cache")
-    return Violation(EXPLAINED.id, reason, [evidence], advice=ADVICE)
+    return TraceFinding(
+        EXPLAINED.id, write.what, write.status, (write.request or write.reference,), step, [evidence], advice=ADVICE
+    )

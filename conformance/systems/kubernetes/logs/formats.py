@@ -14,7 +14,7 @@ from itertools import chain, dropwhile
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.run.format import FolderFormat, Recording, TraceVerdicts, WholeFormat
+from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, read_chunks
@@ -55,17 +55,17 @@ def _accepts(block: bytes) -> bool:
     return _is_component_log(block) or find_audit_event(block) >= 0
 
 
-def _check(recordings: Iterable[Recording], limits: Limits, **options: Any) -> TraceVerdicts:
+def _check(recordings: Iterable[Recording], limits: Limits, **options: Any) -> CheckedTrace:
     from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 
     return check_recordings(recordings, limits, **options)
 
 
-def _check_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: Any) -> TraceVerdicts:
+def _check_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: Any) -> CheckedTrace:
     return _check([Recording(path, blocks)], limits, **options)
 
 
-def _check_folder(folder: Path, limits: Limits, **options: Any) -> TraceVerdicts:
+def _check_folder(folder: Path, limits: Limits, **options: Any) -> CheckedTrace:
     return _check(
         (recording for path in _list_files(folder) if (recording := _open_log(path, folder, limits))), limits, **options
     )

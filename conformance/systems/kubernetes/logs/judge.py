@@ -10,7 +10,7 @@ by more than the clocks may differ. check.py drives this class, and verdicts.py 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache, partial
 from itertools import chain, zip_longest
 
@@ -36,12 +36,13 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import (
     Request,
     Sighting,
 )
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import DECODERS, decode_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream, Streams
+from kubeproof.conformance.systems.kubernetes.logs.hazards import TOLERATED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
@@ -58,12 +59,14 @@ _FULLNESS = {PARTIAL: 0, REDUCED: 1}
 class LogChecker:
     """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
-    def __init__(self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings) -> None:
+    def __init__(
+        self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings, allowed_hazards: Collection[str] = ()
+    ) -> None:
         self.context = Context(
             Clocks(), Streams(self._check_event), Processes(), ExternalSorter("ended"), Audited(), ExternalSorter("ended")
         )
         self.history = History(self.context.clocks, Coverage())
-        self.findings = Findings()
+        self.findings = Findings(self.context.audited, {*TOLERATED, *allowed_hazards})
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {}, self.context.audited)
         self.controllers = Controllers(self.shared, self.context.audited, settings)
         self._heartbeats = Heartbeats(self.shared)

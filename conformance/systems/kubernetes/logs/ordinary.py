@@ -1,4 +1,4 @@
-"""Checks the ordinary text logs of components, and merges the result with the verdicts from audit logs and watches.
+"""Checks the ordinary text logs of components, and adds the outcome to the account of audit logs and watches.
 
 "Ordinary" logs are what etcd, the controller manager, the scheduler and other components print by default. They show Raft's
 elections, reports of damaged data, and who believed to hold which Lease. readers/components/ parses and checks them, and
@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.run.format import TraceVerdicts
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.format import CheckedTrace
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, errors, faults, leases, terms
@@ -43,13 +44,15 @@ NO_LEADERS = "the logs have no election and no holder of a Lease"
 
 
 def add_ordinary_logs(
-    found: TraceVerdicts,
+    found: CheckedTrace,
     checker: LogChecker,
     components: ComponentLogs,
     tenures: Mapping[str, Sequence[Tenure]],
     timeline: Timeline,
-) -> TraceVerdicts:
-    """Return the verdicts on all logs, and draw the ordinary ones on the timeline."""
+    provider: str,
+) -> CheckedTrace:
+    """Add the ordinary logs to a result and its account, and draw them on the timeline."""
+    account = found.account
     all_logs = components.finish(max((clock.latest for clock in checker.history.clocks.all), default=0.0) or None)
     logs = [log for log in all_logs if log.entries]
     outcomes = Outcomes()
@@ -72,7 +75,7 @@ def add_ordinary_logs(
     faults.draw_faults(logs, names, {entry for entry, _ in outcomes.violations}, timeline)
     titles = {cluster.name_member(member): cluster.title for cluster in clusters for member in cluster.members}
     for entry, violation in outcomes.violations:
-        timeline.add(names[entry], make_mark(entry, Weight.WRONG, violation.reason, subject=titles.get(names[entry], "")))
+        timeline.add(names[entry], make_mark(entry, Weight.WRONG, violation.message, subject=titles.get(names[entry], "")))
     for entry, what in outcomes.suspects:
         timeline.add(names[entry], make_mark(entry, Weight.DOUBT, what, subject="the election of Raft's leader"))
     errors.draw_errors(all_logs, names, timeline)
@@ -83,7 +86,7 @@ def add_ordinary_logs(
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
         # Where audit logs tell whether two processes have written, what these have believed is no violation.
-        audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
+        audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in account.checked else None
         check_lease(beliefs, outcomes, audited_span)
         leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
     campaigns.draw_lease_errors(logs, by_lease, timeline)
@@ -91,23 +94,23 @@ def add_ordinary_logs(
         kinds = {entry.kind for log in logs for entry in log.entries}
         needs = dict.fromkeys(list_concerned(kinds), NO_LEADERS)
 
-    # Combine the verdicts. A violation overrides a doubt, which overrides `holds`. An obstacle leaves a property unchecked.
-    violations = [*[violation for _, violation in outcomes.violations], *found.violations]
-    violated = dict.fromkeys((violation.property for violation in violations), Verdict.VIOLATED)
+    # Either kind of log suffices to check a property, unless the other one has an obstacle.
+    account.findings[:0] = [finding._replace(advice=get_advice(finding.property, provider)) for _, finding in outcomes.violations]
+    account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
+    violated = {finding.property for finding in found.violations}
     obstacles = {id_: why for id_, why in (checker.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
-    held = {id_: Verdict.HOLDS for id_ in (*found.properties, *sorted(outcomes.checked)) if id_ not in obstacles}
-    doubts = {id_: why for id_, why in outcomes.doubts.items() if id_ not in violated}
-    verdicts = held | dict.fromkeys(doubts, Verdict.UNKNOWN) | violated
-    unchecked = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
-    remarks = [found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles]]
+    account.checked = [id_ for id_ in (*account.checked, *sorted(outcomes.checked)) if id_ not in obstacles]
+    account.outside = {id_: why for id_, why in (account.outside | needs | obstacles).items() if id_ not in account.checked}
+
+    reservations = [*outcomes.doubts.items(), *outcomes.obstacles.items()]
+    remarks = [*found.remarks, *[why for id_, why in reservations if id_ not in violated]]
     remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
-    if not violations:
-        remarks.insert(0, _quote_main_error(timeline, Severity.OUTAGE if held else Severity.WARNING))
+    if not violated:
+        remarks.insert(0, _quote_main_error(timeline, Severity.OUTAGE if account.checked else Severity.WARNING))
     if components.skipped:
         remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
-    remark = "; ".join(filter(None, remarks))
     lines = sum(entry.count for log in all_logs for entry in log.entries + log.errors) + components.skipped
-    return TraceVerdicts(found.events + lines, verdicts, violations, remark=remark, not_judged=unchecked)
+    return CheckedTrace(found.events + lines, account, remarks=remarks)
 
 
 def _quote_main_error(timeline: Timeline, least: Severity) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kubeproof.conformance.run import format as format_
-from kubeproof.conformance.run.format import TraceVerdicts
+from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
@@ -54,7 +54,7 @@ class Recording:
         """Return the lines of the Run so far."""
         return bytes(self._lines).splitlines()
 
-    def check_trace(self, limits: Limits) -> TraceVerdicts:
+    def check_trace(self, limits: Limits) -> CheckedTrace:
         """Check the whole trace as `kubeproof check` does, except for the rules that were checked during the run."""
         return check_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits, rules=())
 

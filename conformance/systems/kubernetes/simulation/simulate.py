@@ -14,8 +14,10 @@ from functools import partial
 from math import inf
 
 from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.format import cite_finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.releases import GivenRelease
@@ -144,19 +146,21 @@ class _Simulation:
         """Run all phases, and merge the verdicts of all checks."""
         try:
             failure = self._run_phases()
-            checked = self._recording.check_trace(self._limits)
+            trace = self._recording.check_trace(self._limits)
+            checked = decide(trace.account)
+            self._limits.check()
         except PropertyViolated as broken:
             return self._report_violation(broken, self._collect_details() | record_verdicts((), [broken.property]))
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._collect_details())
-        hazards = {found.property: found.reason for found in reversed(checked.violations) if found.property in self._allowed}
-        logged = [found for found in checked.violations if found.property not in hazards]
-        violations = [PropertyViolated(found.property, found.reason) for found in logged]
+        hazards = {found.property: cite_finding(found) for found in reversed(trace.violations) if found.property in self._allowed}
+        logged = [found for found in trace.violations if found.property not in hazards]
+        violations = [PropertyViolated(found.property, cite_finding(found)) for found in logged]
         if failure:
             violations.append(PropertyViolated(CONVERGENCE, failure))
         violations += self._safety.violations.values()
         held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS]
-        unknown = {name: checked.remark for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN}
+        unknown = {name: checked.not_judged[name] for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN}
         held += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))
         lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(checked.not_judged) | unknown
         held.append(CONVERGENCE)
@@ -167,7 +171,7 @@ class _Simulation:
         if violations:
             return self._report_violation(violations[0], details, logged[0].evidence if logged else ())
         if unknown:
-            return Outcome(Verdict.UNKNOWN, None, checked.remark, details)
+            return Outcome(Verdict.UNKNOWN, None, checked.explain(), details)
         remarks = [f"a former leader has written, which Kubernetes allows: {reason}" for reason in hazards.values()]
         if (gap_s := self._safety.measure_longest_gap()) > OUTAGE_S:
             remarks.append(f"the API accepted no write for {gap_s:.0f} s")

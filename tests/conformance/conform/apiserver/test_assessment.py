@@ -13,6 +13,7 @@ from kubeproof.conformance.conform.apiserver.shrinking import check_entries, shr
 from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.conform.apiserver.watches import Stream
 from kubeproof.conformance.report.apiserver import draw_lanes
+from kubeproof.conformance.run import decision
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 
 CONFIG_MAPS = Resource("configmaps", "v1", {"apiVersion": "v1", "kind": "ConfigMap"})
@@ -101,7 +102,10 @@ def test_a_failing_form_is_excused_only_by_an_old_etcd_of_the_test(code, etcd, a
 def test_progress_requests_are_unsafe_only_on_an_old_etcd(etcd, count, verdict):
     record = Record()
     record.journal.add_traffic(StoreTraffic("s0", etcd, 5, count))
-    assert check_entries("run", record.journal.entries)[0].properties.get("no_unsafe_progress_request") == verdict
+    assert (
+        decision.decide(check_entries("run", record.journal.entries)[0].account).properties.get("no_unsafe_progress_request")
+        == verdict
+    )
     assert decide(record)["no_unsafe_progress_request"] == (verdict or "unknown")
     assert bool(explain(record)) == (verdict == "violated")
 

@@ -13,7 +13,6 @@ from typing import NamedTuple
 import numpy as np
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined
 from kubeproof.conformance.systems.etcd.histories.excerpt.answers import confirm_contradiction
 from kubeproof.conformance.systems.etcd.histories.excerpt.objects import ObjectLoader
@@ -50,7 +49,7 @@ def build_excerpt(examined: Examined, paths: Sequence[str], unique_revisions: bo
             operations=[*{id(op): op for op in (*wrong.operations, *reads) if not objects.is_stale(op)}.values()],
             stale_reads=[read for read in reads if objects.is_stale(read)],
         )
-        linearizability = Linearizability(Verdict.VIOLATED, conflict=wrong.conflict)
+        linearizability = Linearizability(conflict=wrong.conflict)
         return Excerpt(recording, linearizability, wrong.explanation, known)
     if examined.high > examined.counts.last_answered:
         return None  # What has happened after the last response depends on all that each watch has delivered.
@@ -69,4 +68,4 @@ def build_excerpt(examined: Examined, paths: Sequence[str], unique_revisions: bo
             watches=watches,
         )
         known = known._replace(timeline=extract_timeline(examined, objects, min([low, *delivered]), max([high, *delivered])))
-    return Excerpt(recording, Linearizability(Verdict.HOLDS), None, known)
+    return Excerpt(recording, Linearizability(), None, known)

@@ -1,14 +1,10 @@
-"""The table of the properties that `kubeproof check` verifies in Kubernetes logs, and the collector of their violations.
+"""The table of the properties that `kubeproof check` verifies in Kubernetes logs.
 
-PROPERTIES gives each property its id, its sentence for users, and what logs must contain for it to be checked. The rules in
-logs/rules/ report to `Findings` both violations and comparisons that succeeded. So verdicts.py can tell "holds" from "these
-logs could not have shown a violation".
+PROPERTIES gives each property its id, its sentence for users, and what logs must contain for it to be checked.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
-from collections.abc import Callable
 from typing import NamedTuple
 
 ONE_LEADER = "one_active_leader"
@@ -265,101 +261,9 @@ SPARES_OLD_ETCD = Property(
 )
 OF_TESTS = (SUCCEEDS, SPARES_OLD_ETCD)
 """Only the result on a Run of `kubeproof conform apiserver` names these."""
-REMOVES_SUCCESSOR = "last_finalizer_removes_successor"
-IGNORES_VERSION = "last_finalizer_ignores_version"
-IGNORES_FINALIZER = "deletion_ignores_new_finalizer"
-RACES = {
-    REMOVES_SUCCESSOR: "A patch that removes the last finalizer can delete the next object of that name, even with a uid.",
-    IGNORES_VERSION: "A write that removes the last finalizer can delete a later version than the resourceVersion that it names.",
-    IGNORES_FINALIZER: "A deletion can remove an object that has got a finalizer meanwhile (kubernetes#77988).",
-}
-"""The races by which kube-apiserver itself violates these guarantees: it decides on a removal, and deletes in a second step."""
-PAGES_BY_NAMESPACE = "namespace_selector_breaks_pages"
-HAZARDS = RACES | {
-    PAGES_BY_NAMESPACE: "A list of all namespaces that selects one by metadata.namespace ends after a page, or repeats that page."
-}
-"""All known flaws of kube-apiserver that the rules recognize."""
 EXPLAINED = Property(
     "writes_are_explained",
     "Each write of a built-in controller is one that the reference sends from some recent cache, and none is left out.",
     "audit logs with writes of the controller manager or the scheduler",
 )
 """It is decided after the rules, by explanations.py."""
-
-
-class Finding(NamedTuple):
-    """A violation: one sentence, and the lines that prove it, each with what it says.
-
-    `is_certain` is called after all facts, when it is known how much clocks differ. `hazard` is a key of HAZARDS, or "".
-    """
-
-    reason: str
-    evidence: tuple[tuple[int, str], ...]
-    is_certain: Callable[[], bool]
-    hazard: str = ""
-
-
-def always() -> bool:
-    """Return True. It is the `is_certain` of a violation that depends on no clock."""
-    return True
-
-
-class Findings:
-    """What the rules have found, by property id.
-
-    `found` has the violations. `checked` counts the comparisons that could have failed. `obstacles` say why a property cannot
-    be reported as holding, although no violation is proven. Those in `unconfirmed` are likely, and make it `unknown`.
-    """
-
-    def __init__(self) -> None:
-        self.checked: dict[str, int] = defaultdict(int)
-        self.unconfirmed: dict[str, list[Finding]] = defaultdict(list)
-        self.obstacles: dict[str, str] = {}
-        self.found: dict[str, list[Finding]] = defaultdict(list)
-        self._suspected: deque[tuple[str, Finding, str]] = deque()
-
-    def count(self, id_: str, comparisons: int = 1) -> None:
-        """Record comparisons that could have failed."""
-        self.checked[id_] += comparisons
-
-    def report_violation(
-        self, id_: str, reason: str, *evidence: tuple[int, str], is_certain: Callable[[], bool] = always, hazard: str = ""
-    ) -> None:
-        """Record a violation. It is dropped again if later lines make `is_certain` false."""
-        self.checked.setdefault(id_, 0)
-        found = self.found[id_]
-        if len(found) >= KEPT and not found[0].is_certain():
-            found[:] = [finding for finding in found if finding.is_certain()]
-        # Each hazard has a limit of its own, so that a frequent one hides no other violation.
-        if sum(finding.hazard == hazard for finding in found) < KEPT and is_certain():
-            found.append(Finding(reason, evidence, is_certain, hazard))
-
-    def report_suspicion(
-        self, id_: str, reason: str, *evidence: tuple[int, str], is_proven: Callable[[], bool], lacks: str
-    ) -> None:
-        """Record a violation that later lines may prove.
-
-        If none does, the property is unchecked, and `lacks` says what is missing.
-        """
-        if is_proven():
-            self.report_violation(id_, reason, *evidence)
-            return
-        self._suspected.append((id_, Finding(reason, evidence, is_proven), lacks))
-        if len(self._suspected) > MAX_SUSPECTED:
-            self._decide_oldest_suspicion()
-
-    def finish(self) -> None:
-        """Decide the remaining suspicions after the last fact, and drop the violations that are no longer certain."""
-        while self._suspected:
-            self._decide_oldest_suspicion()
-        for id_, found in self.found.items():
-            found[:] = [finding for finding in found if finding.is_certain()]
-            if found:  # Each violation was a comparison, even where its rule has not counted one.
-                self.checked[id_] = max(self.checked[id_], len(found))
-
-    def _decide_oldest_suspicion(self) -> None:
-        id_, (reason, evidence, is_proven, _), lacks = self._suspected.popleft()
-        if is_proven():
-            self.report_violation(id_, reason, *evidence)
-        else:
-            self.obstacles.setdefault(id_, f"no {lacks} to tell whether {reason}")

@@ -83,6 +83,8 @@ class Settings(NamedTuple):
 class Suspect(NamedTuple):
     """A write that breaks a rule, unless the logs lack other writes. The rule has read the revisions `first` to `last`."""
 
+    resource: str
+    name: str
     sentence: str
     place: int
     actor: str
@@ -263,6 +265,8 @@ class Tallies:
         request = self._timing.get_request()
         keys = [make_object_key(write.value), *[version.key for version in self._store.list_read(reading)]]
         suspect = Suspect(
+            resource=write.kind,
+            name="/".join(keys[0]),
             sentence=describe(violation, write),
             place=place,
             actor=write.actor,

@@ -48,6 +48,7 @@ class Addresses(Rule):
         proven = self._ledger.make_proven_sum(self.history, address, version.at)
         self.findings.report_suspicion(
             ID,
+            version.life,
             f"Services {names[-2]} and {names[-1]} both have the cluster IP {address}",
             *self._ledger.cite_users(address, lambda claim: f"{claim.version.life.name} has {address}"),
             is_proven=lambda: proven() > 1,

@@ -12,8 +12,8 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import always
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import always
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
@@ -43,7 +43,7 @@ class Bindings(Rule):
             if node != old_node:
                 reason = f"pod {life.name} is on {old_node}, and then on {node or 'no node'}"
                 lines = (known.place, f"{life.name} is on {old_node}"), (version.place, f"{life.name} is on {node or 'no node'}")
-                self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
+                self.violated(ONCE, version.life, reason, *lines, is_certain=self.history.has_lost_nothing)
             return
         if life.binding is not None:
             self._check_after(version, life.binding, self.clocks.find_window(life.binding.request))
@@ -75,6 +75,7 @@ class Bindings(Rule):
         if pod_versions[0].at <= window.first and (old_node := get_logged_node(pod_versions[0])):
             self.violated(
                 ONCE,
+                outcome,
                 f"pod {name} is bound to {outcome.node}, although it is on {old_node}",
                 (pod_versions[0].place, f"{name} is on {old_node}"),
                 (request.place, f"{name} is bound to {outcome.node} at {format_timestamp(request.began)}"),
@@ -88,7 +89,7 @@ class Bindings(Rule):
             return  # a line may be in a log twice
         lines = [(binding.request.place, f"{binding.name} is bound to {binding.node}") for binding in (first, second)]
         reason = f"pod {second.name} is bound to {first.node} and to {second.node}"
-        self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
+        self.violated(ONCE, second, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def _check_after(self, version: Version, binding: Outcome, window: Window) -> None:
         """Check that a version of a pod has the binding's node, unless the version may have been replaced before the binding."""
@@ -122,6 +123,7 @@ class Bindings(Rule):
                 return
         self.violated(
             property_,
+            version.life,
             f"pod {binding.name} is bound to {binding.node}, but {state}",
             (request.place, f"it is bound to {binding.node} at {format_timestamp(request.ended)}"),
             (version.place, f"it {state} at resourceVersion {version.at}"),
@@ -135,7 +137,7 @@ class Bindings(Rule):
         self.checked(EXISTING)
         if f"/{node}" not in self.history.latest["nodes"]:
             reason = f"pod {version.life.name} is bound to {node}, which does not exist"
-            self.violated(EXISTING, reason, (version.place, f"{version.life.name} is on {node}"))
+            self.violated(EXISTING, version.life, reason, (version.place, f"{version.life.name} is on {node}"))
 
     def _check_deleted_node(self, binding: Outcome, window: Window) -> None:
         request = binding.request
@@ -145,13 +147,14 @@ class Bindings(Rule):
             self.checked(EXISTING)
         if are_all and not versions:
             reason = f"pod {binding.name} is bound to {binding.node}, which does not exist"
-            self.violated(EXISTING, reason, line, is_certain=partial(self.clocks.confirms, window))
+            self.violated(EXISTING, binding, reason, line, is_certain=partial(self.clocks.confirms, window))
         elif versions and all(version.life is versions[0].life for version in versions):
             life = versions[0].life
             deletion = versions[-1].write if life.removal else life.absence and life.absence.request
             if deletion and deletion.verb == "delete" and request.began - deletion.ended > CLOCKS_DIFFER_S:
                 self.violated(
                     EXISTING,
+                    binding,
                     f"pod {binding.name} is bound to {binding.node}, which was deleted",
                     (deletion.place, f"{binding.node} is deleted at {format_timestamp(deletion.ended)}"),
                     line,

@@ -84,6 +84,7 @@ class Capacity(Rule):
             proven = ledger.make_proven_sum(self.history, resource, version.at)
             self.findings.report_suspicion(
                 ID,
+                version.life,
                 f"pod {version.life.name} overcommits {node}: "
                 f"its pods request {format_amount(total)} {resource} of {format_amount(limits[resource])}",
                 *ledger.cite_users(resource, lambda claim: f"{claim.version.life.name} is on {node}"),
@@ -102,6 +103,7 @@ class Capacity(Rule):
             return
         self.findings.report_suspicion(
             ID,
+            version.life,
             f"pod {version.life.name} requests {format_amount(requests[resource])} {resource}, but {node.life.name[1:]} has none",
             (node.place, f"its status.allocatable lacks {resource}"),
             (version.place, "the pod is bound"),

@@ -83,7 +83,7 @@ class Completeness(Rule):
         else:
             return
         reason = f"{stream.name} delivers {version.what} as {type_} at resourceVersion {version.at}, but {problem}"
-        self.violated("watch_reliable", reason, (version.place, "the change"))
+        self.violated("watch_reliable", version.life, reason, (version.place, "the change"))
 
     def _check_held(self, version: Version, before: Version) -> None:
         """Check that a watch which has an object delivers its next change, as MODIFIED or DELETED, whatever its selector."""
@@ -102,12 +102,17 @@ class Completeness(Rule):
             self._report(version, missing, following.write.place)
             return
         reason = f"the write of {version.what} with resourceVersion {version.at} is lost: it is missing in {missing}"
-        self.violated("acknowledged_write_is_kept", reason, (version.place, f"it was accepted with resourceVersion {version.at}"))
+        self.violated(
+            "acknowledged_write_is_kept",
+            version.life,
+            reason,
+            (version.place, f"it was accepted with resourceVersion {version.at}"),
+        )
 
     def _report(self, version: Version, missing: str, kept: int) -> None:
         what = f"{version.what} at resourceVersion {version.at}"
         lines = {kept: "the store has kept it", version.first.place: what}
-        self.violated("watch_reliable", f"missing in {missing}: {what}", *lines.items())
+        self.violated("watch_reliable", version.life, f"missing in {missing}: {what}", *lines.items())
 
 
 class Progress(Rule):
@@ -133,6 +138,7 @@ class Progress(Rule):
                     proof = "the client has waited for"
                 self.violated(
                     "watch_makes_progress",
+                    version.life,
                     f"{stream.name} stays open at resourceVersion {stream.reached} and never delivers {version.what} at "
                     f"{version.at}, while {meanwhile}",
                     (stream.overdue.place, f"{proof} resourceVersion {stream.overdue.at}"),

@@ -194,7 +194,7 @@ class Controllers(of_logs.Rule):
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
-            self.violated(rule.id, suspect.sentence, *suspect.about, (suspect.place, justifies))
+            self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
 
     def _is_other_scheduler(self, sender: int) -> bool:
         """Whether a process of kube-scheduler is not the cluster's own: it has another Lease, or else another user."""

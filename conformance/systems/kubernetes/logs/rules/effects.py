@@ -86,6 +86,7 @@ class Effects(Rule):
         """
         self.findings.report_suspicion(
             EFFECT,
+            version.life,
             f"the {request.verb} of {version.what} succeeds with {sent} in {field}, but the object has {stored}",
             (version.place, f"{field} is {stored} at resourceVersion {version.at}"),
             (request.place, f"the {request.verb} has {sent}"),
@@ -109,6 +110,7 @@ class Effects(Rule):
             return
         self.violated(
             GENERATION,
+            version.life,
             f"the generation of {version.what} {problem}",
             (known.place, f"resourceVersion {known.at}"),
             (version.place, f"resourceVersion {version.at}"),

@@ -82,6 +82,7 @@ class Elections(Rule):
         if counted < least or (is_direct and counted > most):
             self.violated(
                 "lease_transitions_counted",
+                version.life,
                 f"leaseTransitions of Lease {version.life.name} goes from {old.lease_transitions} to {new.lease_transitions}, "
                 + (f"while {new_holder} keeps it" if old_holder == new_holder else f"when {new_holder} takes it"),
                 (known.place, f"the holder is {old_holder or 'nobody'} at resourceVersion {known.at}"),
@@ -102,6 +103,7 @@ class Elections(Rule):
         actor = self.processes.actors[write.actor]
         self.violated(
             "release_only_own",
+            version.life,
             f"{actor} releases Lease {name}, which {holder} holds",
             (known.place, f"{holder} holds it at resourceVersion {known.at}"),
             (write.place, f"{actor} removes the holder at resourceVersion {version.at}"),
@@ -126,6 +128,7 @@ class Elections(Rule):
         if passed is not None and passed + CLOCKS_DIFFER_S < duration_s:
             self.violated(
                 "lease_takeover_after_expiry",
+                version.life,
                 f"{new.holder_identity} takes Lease {version.life.name} {passed:.1f} s after "
                 f"{old.holder_identity} renewed it for {duration_s} s",
                 (known.place, f"{old.holder_identity} renews it at {old.renew_time}"),

@@ -29,6 +29,7 @@ class WatchEvents(Rule):
         if last and last.at == event.at:
             self.violated(
                 "watch_unique",
+                event,
                 f"{_describe_delivery(stream, event)} a second time",
                 (last.place, "the first time"),
                 _cite_event(type_, event),
@@ -37,7 +38,7 @@ class WatchEvents(Rule):
         self._check_order(stream, type_, event, last)
         if event.form != PARTIAL and stream.selects(event.name, event.content) is False:
             reason = f"{_describe_delivery(stream, event)}, which its namespace or selectors exclude"
-            self.violated("watch_reliable", reason, _cite_event(type_, event))
+            self.violated("watch_reliable", event, reason, _cite_event(type_, event))
         if type_ not in (PRINTED, "PUT"):
             self._check_type(stream, type_, event, last)
 
@@ -50,7 +51,9 @@ class WatchEvents(Rule):
         else:
             return
         stream.is_initial = False
-        self.violated("watch_initial_state", f"{stream.name} delivers {early[1]} before the end of its streaming list", early)
+        self.violated(
+            "watch_initial_state", event, f"{stream.name} delivers {early[1]} before the end of its streaming list", early
+        )
 
     def _check_bookmark(self, stream: Stream, bookmark: Sighting) -> None:
         """Check that a bookmark does not go back. A client resumes from it, and would receive changes again."""
@@ -60,7 +63,7 @@ class WatchEvents(Rule):
             reason = f"{stream.name} delivers a bookmark at resourceVersion {bookmark.at} after it has reached {stream.reached}"
             place = stream.bookmark_place if stream.bookmarked > stream.latest else stream.latest_place
             earlier = [(place, "an earlier event")] if place else []
-            self.violated("watch_bookmark", reason, *earlier, _cite_event(BOOKMARK, bookmark))
+            self.violated("watch_bookmark", bookmark, reason, *earlier, _cite_event(BOOKMARK, bookmark))
 
     def _check_order(self, stream: Stream, type_: str, event: Sighting, last: Delivered | None) -> None:
         if stream.bookmark_place:
@@ -68,17 +71,17 @@ class WatchEvents(Rule):
             if event.at <= stream.bookmarked:
                 bookmark = stream.bookmark_place, f"bookmark at resourceVersion {stream.bookmarked}"
                 reason = f"{_describe_delivery(stream, event)} after a bookmark at {stream.bookmarked}"
-                self.violated("watch_bookmark", reason, bookmark, _cite_event(type_, event))
+                self.violated("watch_bookmark", event, reason, bookmark, _cite_event(type_, event))
         if stream.resumed:
             self.checked("watch_resumable")
             if event.at <= stream.resumed:
                 reason = f"{_describe_delivery(stream, event)}, although it continues from {stream.resumed}"
-                self.violated("watch_resumable", reason, _cite_event(type_, event))
+                self.violated("watch_resumable", event, reason, _cite_event(type_, event))
         if stream.latest_place and stream.is_sorted and event.at < stream.latest:
             last = Delivered(stream.latest, stream.latest_place, "")
         if last and event.at < last.at:
             reason = f"{_describe_delivery(stream, event)} after a change at {last.at}"
-            self.violated("watch_ordered", reason, (last.place, f"resourceVersion {last.at}"), _cite_event(type_, event))
+            self.violated("watch_ordered", event, reason, (last.place, f"resourceVersion {last.at}"), _cite_event(type_, event))
 
     def _check_type(self, stream: Stream, type_: str, event: Sighting, last: Delivered | None) -> None:
         """Check that an object is ADDED, then MODIFIED, then DELETED. With a selector, it may then be ADDED again."""
@@ -88,15 +91,19 @@ class WatchEvents(Rule):
         if last is None:
             if stream.is_listed and type_ != "ADDED":
                 reason = f"{_describe_delivery(stream, event)} as {type_}, but neither its list nor an event has added it"
-                self.violated("watch_reliable", reason, _cite_event(type_, event))
+                self.violated("watch_reliable", event, reason, _cite_event(type_, event))
         elif not is_present and (type_ != "ADDED" or (stream.shows_all and last.uid == event.uid != "")):
             property_ = "no_change_after_delete" if last.uid == event.uid else "watch_reliable"
             reason = f"{_describe_delivery(stream, event)} as {type_} after its deletion"
-            self.violated(property_, reason, (last.place, "it is DELETED"), _cite_event(type_, event))
+            self.violated(property_, event, reason, (last.place, "it is DELETED"), _cite_event(type_, event))
         elif is_present and type_ == "ADDED":
             reason = f"{_describe_delivery(stream, event)} as ADDED, but it was not DELETED before"
             self.violated(
-                "watch_reliable", reason, (last.place, f"it exists at resourceVersion {last.at}"), _cite_event(type_, event)
+                "watch_reliable",
+                event,
+                reason,
+                (last.place, f"it exists at resourceVersion {last.at}"),
+                _cite_event(type_, event),
             )
 
 

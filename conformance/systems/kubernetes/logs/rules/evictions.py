@@ -93,6 +93,7 @@ class Evictions(Rule):
         if self._is_alive(name, time) and not self._unknown.get(name):
             self.violated(
                 ID,
+                version.life,
                 f"{name} gets the taint unreachable:NoExecute, although it renews its Lease of {seconds} s",
                 (renewal.place, f"{name} renews its Lease at {renewal.lease.renew_time}"),
                 (latest.place, f"{name} renews its Lease again"),

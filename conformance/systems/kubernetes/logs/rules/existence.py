@@ -13,8 +13,10 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import IGNORES_VERSION, MAX_SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.hazards import IGNORES_VERSION, LOSES_STATUS, StaleRemoval, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Life, Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
@@ -54,7 +56,7 @@ class Absences(Rule):
             return
         life.absence = None
         property_ = "list_consistent" if read is not None and read.verb == "list" and read.place == proof[0] else absence.property
-        self.violated(property_, absence.reason, proof, *absence.evidence, is_certain=is_later)
+        self.violated(property_, life, absence.reason, proof, *absence.evidence, is_certain=is_later)
 
 
 class Existence(Absences):
@@ -119,6 +121,7 @@ class Existence(Absences):
         if earlier.at > request.expected:
             self.violated(
                 "cas_no_lost_update",
+                outcome,
                 f"the {request.verb} of {earlier.what} with resourceVersion {request.expected} is accepted, "
                 f"but the object had {earlier.at}",
                 (earlier.place, f"{earlier.what} had {earlier.at}"),
@@ -149,6 +152,7 @@ class Existence(Absences):
             return
         self.violated(
             KEPT,
+            version.life,
             f"{version.what} is not being deleted, although its eviction or deletion was accepted",
             (request.place, f"it is accepted at {format_timestamp(request.ended)}"),
             (version.place, f"it has no deletionTimestamp at resourceVersion {version.at}"),
@@ -193,6 +197,7 @@ class Existence(Absences):
             verb = outcome.subresource if request.verb == "create" and outcome.subresource else request.verb
             self.violated(
                 property_,
+                outcome,
                 f"the {verb} of {describe_named_object(outcome.resource, outcome.name)} is accepted, but {problem}",
                 *[(version.place, f"its last change has resourceVersion {version.at}") for version in versions[-1:]],
                 (request.place, f"it is accepted at {format_timestamp(request.ended)}"),
@@ -207,7 +212,9 @@ class Existence(Absences):
             self.checked("delete_hits_uid")
             if request.expected_uid != outcome.uid:
                 reason = f"a deletion of {what} with uid {request.expected_uid} removes the object with uid {outcome.uid}"
-                self.violated("delete_hits_uid", reason, (request.place, f"the precondition was uid {request.expected_uid}"))
+                self.violated(
+                    "delete_hits_uid", outcome, reason, (request.place, f"the precondition was uid {request.expected_uid}")
+                )
         if outcome.uid:
             versions = [version for version in versions if version.life.uid == outcome.uid]
         if not versions or any(version.life is not versions[0].life for version in versions):
@@ -239,14 +246,7 @@ class Existence(Absences):
         last = later[-1]
         sent = f"the {request.verb} of {last.what} with resourceVersion {request.expected}"
         reason = f"{sent} is accepted, but the object had {last.at}"
-        # kube-apiserver does compare with the store, so its race explains only versions that came during the request.
-        is_race = request.verb != "delete" and later[0].at > window.first
-        hazard = IGNORES_VERSION if is_race else ""
-        is_only_status = all(version.write and version.write.subresource == "status" for version in later)
-        if hazard and is_only_status and not self.audited.is_test:
-            # Kubernetes' own controllers race like this, and no administrator can prevent it.
-            note = f"{reason}: a known race of kube-apiserver, which has lost only the status of a terminating object"
-            self.findings.obstacles.setdefault("cas_no_lost_update", note)
-            return
         lines = (last.place, f"{last.what} had {last.at}"), (request.place, "it is removed")
-        self.violated("cas_no_lost_update", reason, *lines, hazard=hazard)
+        finding = make_finding("cas_no_lost_update", last.life, reason, *lines)
+        hazards = [IGNORES_VERSION] if self.audited.is_test else [LOSES_STATUS, IGNORES_VERSION]
+        self.findings.add(match_hazards(finding, StaleRemoval(request, window, later), *hazards))

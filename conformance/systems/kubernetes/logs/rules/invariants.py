@@ -14,6 +14,7 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED, Listing
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Named, ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
@@ -52,13 +53,13 @@ class UsersInvariant(Rule):
             self._reduced.discard(life)
             content = msgspec.json.decode(version.fullest.content)
             if self._is_about_each:
-                self._evaluate(version.at, version.place, version.what, [content])
+                self._evaluate(version.life, version.at, version.place, version.what, [content])
                 return
             self._objects[life.resource][life] = content
         elif not version.exists:
             self.retired(life)
         if not self._is_about_each:
-            self._evaluate(version.at, version.place, f"the change of {version.what}")
+            self._evaluate(version.life, version.at, version.place, f"the change of {version.what}")
 
     def retired(self, life: Life) -> None:
         self._objects.get(life.resource, {}).pop(life, None)
@@ -66,7 +67,7 @@ class UsersInvariant(Rule):
 
     def listed(self, listing: Listing) -> None:
         if listing.resource in self._objects and not self._is_about_each:
-            self._evaluate(listing.at, listing.place, f"the list of {listing.resource}")
+            self._evaluate(ObjectName(listing.resource), listing.at, listing.place, f"the list of {listing.resource}")
 
     def end(self) -> None:
         if self._invariant.is_eventual and self._last is not None and not self._reduced:
@@ -74,7 +75,7 @@ class UsersInvariant(Rule):
             if not self._holds():
                 self.findings.obstacles[self._invariant.name] = f"{self._invariant.name} is still false where the logs end"
 
-    def _evaluate(self, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
+    def _evaluate(self, about: Named, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
         """Evaluate the invariant on the current state, or on `only` these objects, and report when it becomes false."""
         if self._reduced and only is None:
             return
@@ -93,7 +94,7 @@ class UsersInvariant(Rule):
             return
         if is_known:
             self.violated(
-                name, f"the invariant is false {'for' if only else 'after'} {what} at resourceVersion {at}", (place, what)
+                name, about, f"the invariant is false {'for' if only else 'after'} {what} at resourceVersion {at}", (place, what)
             )
         else:
             why = f"{name} is false at resourceVersion {at} for the objects in these logs; only a recorded watch has all of them"

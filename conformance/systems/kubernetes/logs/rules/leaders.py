@@ -152,6 +152,7 @@ class Leaders(Candidates):
                     self._reported.add(key)
                 self.violated(
                     ONE_LEADER,
+                    lease.life,
                     f"{actor} {write.what} while {holder} holds Lease {lease.life.name}",
                     (lease.place, f"{holder} holds the Lease at resourceVersion {lease.at}"),
                     (request.place, f"{actor} {write.what} after that"),

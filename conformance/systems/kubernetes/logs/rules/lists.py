@@ -9,7 +9,6 @@ That each item has the right version and content is left to the other rules, sin
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
@@ -19,8 +18,16 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Listing, Page, Request, Scope
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, PAGES_BY_NAMESPACE, always
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import (
+    Citation,
+    LogFinding,
+    ObjectName,
+    always,
+    make_finding,
+)
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
+from kubeproof.conformance.systems.kubernetes.logs.hazards import PAGES_BY_NAMESPACE, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Absences
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
@@ -91,18 +98,20 @@ class Lists(Absences):
             self._note_cut(listing, page.token, _PageBreak(listing.at, listing.place, page, None))
             return None
         self.checked(ID)
-        problem = hazard = ""
+        problem = ""
+        hazards = []
         promised = cut.page.remaining
         rest = page.remaining if page.next_token else 0
         if cut.at != listing.at:
             problem = f"continues one at resourceVersion {cut.at}"
         elif cut.last and names and min(names) <= cut.last:
             problem = f"has {min(names)} in the page after one that ends with {cut.last}"
-            hazard = _find_hazard(listing)
+            hazards.append(PAGES_BY_NAMESPACE)
         elif promised is not None and rest is not None and promised != len(names) + rest:
             problem = f"has {len(names) + rest} items after a page that announces {promised}"
         if problem:
-            self._report(listing, problem, (cut.place, "the previous page"), hazard=hazard)
+            finding = _describe(listing, problem, (cut.place, "the previous page"))
+            self.findings.add(match_hazards(finding, listing, *hazards))
         return None if problem else cut.last
 
     def _note_cut(self, listing: Listing, token: str, cut: _PageBreak) -> None:
@@ -157,7 +166,8 @@ class Lists(Absences):
             elif self.history.has_lasted(
                 version, listing.at
             ):  # otherwise a change that no log has may have made it cease to match
-                self.violated(ID, reason, *lines, hazard="" if listing.items else _find_hazard(listing))
+                finding = make_finding(ID, version.life, reason, *lines)
+                self.findings.add(finding if listing.items else match_hazards(finding, listing, PAGES_BY_NAMESPACE))
 
     def _check_time(self, resource: str, request: Request) -> None:
         """Check that the revision of a consistent list was the store's latest at some time during the request."""
@@ -171,6 +181,7 @@ class Lists(Absences):
         if after is not None and after.at > request.at:
             self.violated(
                 ID,
+                ObjectName(resource),
                 f"a list of {resource} has resourceVersion {request.at}, "
                 f"although the store had reached {after.at} before it started",
                 (after.place, f"the {after.verb} returns resourceVersion {after.at} at {format_timestamp(after.ended)}"),
@@ -180,6 +191,7 @@ class Lists(Absences):
         elif before is not None and before.at <= request.at and (went_back_at is None or request.began > went_back_at):
             self.violated(
                 ID,
+                ObjectName(resource),
                 f"a list of {resource} has resourceVersion {request.at}, but a write that started after it gets only {before.at}",
                 (
                     before.place,
@@ -189,28 +201,13 @@ class Lists(Absences):
                 is_certain=partial(self.clocks.confirms, window._replace(after=None)),
             )
 
-    def _report(
-        self, listing: Listing, problem: str, *lines: tuple[int, str], is_certain: Callable[[], bool] = always, hazard: str = ""
-    ) -> None:
-        self.violated(
-            ID,
-            f"the list of {listing.resource} at resourceVersion {listing.at} {problem}",
-            *lines,
-            (listing.place, "the list"),
-            is_certain=is_certain,
-            hazard=hazard,
-        )
+    def _report(self, listing: Listing, problem: str, *lines: Citation, is_certain: Callable[[], bool] = always) -> None:
+        self.findings.add(_describe(listing, problem, *lines), is_certain)
 
 
-def _find_hazard(listing: Listing) -> str:
-    """Return the flaw of kube-apiserver by which a page is empty or starts over, if it applies.
-
-    It narrows only the first page to the namespace of a selector, and then reads that page's token as if it had not
-    (k8s.io/apiserver, `MatchesSingleNamespace`).
-    """
-    scope = listing.scope
-    is_narrowed = not scope.namespace and re.search(r"(^|,)metadata\.namespace=", scope.fields)
-    return PAGES_BY_NAMESPACE if is_narrowed and listing.page and listing.page.token else ""
+def _describe(listing: Listing, problem: str, *lines: Citation) -> LogFinding:
+    reason = f"the list of {listing.resource} at resourceVersion {listing.at} {problem}"
+    return make_finding(ID, ObjectName(listing.resource), reason, *lines, (listing.place, "the list"))
 
 
 def _is_selected(version: Version, scope: Scope) -> bool | None:

@@ -62,7 +62,7 @@ class Patches(Rule):
                 self.findings.obstacles.setdefault(ID, f"{reason}, unless a policy or a request that the logs lack has done so")
                 continue
             lines = (old.place, f"{field} is {was} at resourceVersion {old.at}"), (write.place, f"the patch gets {new.at}")
-            self.violated(ID, reason, *lines, is_certain=self.history.has_lost_nothing)
+            self.violated(ID, new.life, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def _compare(self, old: Version, new: Version, write: Request, patches: list[Any]) -> None:
         changes = _list_changes(old, new)

@@ -95,6 +95,7 @@ class Quotas(Rule):
             if resource in before and used.get(resource, 0) > max(limit, before[resource]):
                 self.violated(
                     ID,
+                    version.life,
                     f"quota {version.life.name} has a limit of {format_amount(limit)} {resource}, "
                     f"but {format_amount(used[resource])} are used",
                     (known.place, f"{format_amount(before[resource])} are used"),
@@ -129,6 +130,7 @@ class Quotas(Rule):
             proven = ledger.make_proven_sum(self.history, resource, version.at)
             self.findings.report_suspicion(
                 ID,
+                version.life,
                 f"{version.what} exceeds quota {since.life.name}: "
                 f"{format_amount(total)} {resource} are used of {format_amount(limits[resource])}",
                 (since.place, f"the limit is {format_amount(limits[resource])} {resource}"),

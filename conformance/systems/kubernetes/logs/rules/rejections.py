@@ -109,6 +109,7 @@ class Rejections(Rule):
                 continue
             self.violated(
                 NO_EFFECT,
+                version.life,
                 f"{what} is the effect of a rejected {outcome.request.verb} or a dry run: no other request has made it",
                 (place, "this request is rejected"),
                 (version.place, what),
@@ -152,7 +153,12 @@ class Rejections(Rule):
         if not is_justified:
             lines = [(version.place, f"the last change before it, at resourceVersion {version.at}") for version in versions[:1]]
             self.violated(
-                JUSTIFIED, reason, *lines, (request.place, "status 409"), is_certain=partial(self.clocks.confirms, window)
+                JUSTIFIED,
+                outcome,
+                reason,
+                *lines,
+                (request.place, "status 409"),
+                is_certain=partial(self.clocks.confirms, window),
             )
 
 
@@ -170,6 +176,7 @@ class FutureVersions(Rule):
         if outcome.result != facts.TOO_LARGE:
             self.violated(
                 FUTURE,
+                outcome,
                 f"a {request.verb} of {outcome.resource} at the future resourceVersion {request.expected} "
                 f'gets status {_FAILED_READS[outcome.result]}, and not "Too large resource version"',
                 (request.place, f"the {request.verb}"),
@@ -197,7 +204,7 @@ class DryRuns(Rule):
     def _check(self, outcome: Outcome) -> None:
         if life := self.history.lives.get(outcome.uid):
             reason = f"{describe_named_object(life.resource, life.name)} has the uid {life.uid}, which a dry run has returned"
-            self.violated(NO_EFFECT, reason, (outcome.request.place, "the dry run"), (life.place, "the object exists"))
+            self.violated(NO_EFFECT, outcome, reason, (outcome.request.place, "the dry run"), (life.place, "the object exists"))
 
 
 def _is_audited(version: Version) -> bool:

@@ -17,13 +17,15 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Metadata
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
+from kubeproof.conformance.systems.kubernetes.logs.hazards import (
     IGNORES_FINALIZER,
-    KEPT,
     REMOVES_SUCCESSOR,
-    Finding,
-    always,
+    deletes_by_name,
+    list_finalizers,
+    match_hazards,
 )
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
@@ -32,8 +34,6 @@ REQUESTED = "removal_is_requested"
 FINALIZERS = "finalizers_delay_removal"
 _UPDATES = ("update", "patch")
 _MAY_REMOVE = frozenset({facts.REMOVED, facts.DELETING, facts.EMPTIED, facts.ACCEPTED, facts.UNKNOWN})
-_OF_PROPAGATION = frozenset({"orphan", "foregroundDeletion"})
-"""A deletion with another propagation policy drops these finalizers by itself."""
 _MAX_WAITING = REMEMBERED // 10
 """This many removals wait for their requests, whose responses may come much later."""
 
@@ -83,11 +83,6 @@ class _Attempt(NamedTuple):
         metadata = removal.metadata
         return self.request.verb not in _UPDATES or metadata is None or metadata.deletion_timestamp is not None
 
-    @property
-    def deletes_by_name(self) -> bool:
-        """Whether kube-apiserver has no uid when it deletes the key after the last finalizer. Only an update passes it on."""
-        return self.request.verb == "patch" or (self.request.verb == "update" and not self.request.expected_uid)
-
 
 class Removals(Rule):
     """Collects the removals and the requests that may remove an object, and matches them once both must have arrived."""
@@ -110,7 +105,7 @@ class Removals(Rule):
                 return
             removal = _Removal(latest.before, life.until + 1, latest.at - 1, latest.place)
         elif latest.change == facts.DELETED:
-            if latest.write is not None and not _list_finalizers(latest):  # The response to a deletion has this version.
+            if latest.write is not None and not list_finalizers(latest):  # The response to a deletion has this version.
                 self.checked(REQUESTED)
                 return
             removal = _Removal(latest, latest.at, latest.at, latest.typed.place)
@@ -142,7 +137,9 @@ class Removals(Rule):
         if 0 < changes <= len(self._unexplained) and self.history.has_lost_nothing():
             for removal in self._unexplained:
                 line = removal.place, "the audit logs have a request for every other change, but may lack this one"
-                self.findings.unconfirmed[REQUESTED].append(Finding(_describe_unexplained(removal), (line,), always))
+                self.findings.unconfirmed.append(
+                    make_finding(REQUESTED, removal.version.life, _describe_unexplained(removal), line)
+                )
                 self.findings.obstacles.setdefault("delete_hits_uid", _describe_unexplained(removal))
 
     def _may_remove(self, outcome: Outcome, window: Window) -> bool:
@@ -177,14 +174,16 @@ class Removals(Rule):
             strays = [attempt for attempt in concurrent if self._is_for_predecessor(attempt, removal)]
 
         is_premature = False
-        if removal.metadata and _list_finalizers(version):
+        if removal.metadata and list_finalizers(version):
             self.checked(FINALIZERS)
             # The update that removes the last finalizer is never stored, so a terminating object is removed with it.
             may_be_released = any(cause.request.verb in _UPDATES for cause in causes) or not (is_proven or self.audited.is_test)
             is_premature = not (removal.metadata.deletion_timestamp and may_be_released)
         if strays and (is_premature or (self.audited.is_test and not causes)):
             # Of two accepted requests, the first has removed the predecessor.
-            culprit = max(strays, key=lambda stray: (stray.deletes_by_name, bool(stray.outcome.uid), stray.request.ended))
+            culprit = max(
+                strays, key=lambda stray: (deletes_by_name(stray.request), bool(stray.outcome.uid), stray.request.ended)
+            )
             self._report_stray(removal, culprit)
             return
         if is_premature:
@@ -227,41 +226,38 @@ class Removals(Rule):
         meant = f"the one with uid {uid}" if uid else "an earlier one"
         reason = f"the {request.verb} of {version.what} removes the object with uid {version.life.uid}, but was for {meant}"
         lines = (request.place, f"the {request.verb} is for {meant}"), (removal.place, "the next object is removed")
-        hazard = REMOVES_SUCCESSOR if stray.deletes_by_name else ""
-        self.violated(REQUESTED, reason, *lines, hazard=hazard)
+        finding = make_finding(REQUESTED, version.life, reason, *lines)
+        self.findings.add(match_hazards(finding, request, REMOVES_SUCCESSOR))
         if request.expected_uid:
-            self.violated("delete_hits_uid", reason, *lines, hazard=hazard)
+            self.findings.add(match_hazards(finding._replace(property="delete_hits_uid"), request, REMOVES_SUCCESSOR))
         elif not self.audited.is_test:
             self.findings.obstacles.setdefault("delete_hits_uid", _describe_unexplained(removal))
 
     def _report_finalizers(self, removal: _Removal, causes: list[_Attempt]) -> None:
         version = removal.version
-        racing = [cause for cause in causes if not all(map(_list_finalizers, self._list_readable(cause, removal)))]
-        finalizer = _list_finalizers(version)[0]
+        racing = [cause for cause in causes if not all(map(list_finalizers, self._list_readable(cause, removal)))]
+        finalizer = list_finalizers(version)[0]
         reason = f"{version.what} is removed at resourceVersion {version.at}, although it has the finalizer {finalizer}"
         lines = [(cause.request.place, f"the {cause.request.verb}") for cause in (racing or causes)[-1:]]
         if version.before and version.is_direct:
             lines.append((version.before.place, f"it has the finalizer at resourceVersion {version.before.at}"))
-        self.violated(FINALIZERS, reason, *lines, (removal.place, "it is removed"), hazard=IGNORES_FINALIZER if racing else "")
+        finding = make_finding(FINALIZERS, version.life, reason, *lines, (removal.place, "it is removed"))
+        readable = [earlier for cause in causes for earlier in self._list_readable(cause, removal)]
+        self.findings.add(match_hazards(finding, readable, IGNORES_FINALIZER))
 
     def _report_unexplained(self, removal: _Removal, strays: list[_Attempt]) -> None:
         reason = _describe_unexplained(removal)
         life = removal.version.life
         if self.audited.is_test:
             if any(version.write for version in self.history.list_versions_since(life.resource, life.name, 0)):
-                self.violated(REQUESTED, reason, (removal.place, "it no longer exists"))
+                self.violated(REQUESTED, life, reason, (removal.place, "it no longer exists"))
             return
         self.findings.obstacles.setdefault(REQUESTED, reason)
-        if strays or (removal.metadata and _list_finalizers(removal.version)):
+        if strays or (removal.metadata and list_finalizers(removal.version)):
             self.findings.obstacles.setdefault("delete_hits_uid", reason)
         # A server deletes custom objects with their definition, without a request.
         if removal.metadata and "." not in life.resource and len(self._unexplained) < KEPT:
             self._unexplained.append(removal)
-
-
-def _list_finalizers(version: Version) -> list[str]:
-    finalizers = version.object.metadata.finalizers if version.object else None
-    return [name for name in finalizers or () if name not in _OF_PROPAGATION]
 
 
 def _describe_unexplained(removal: _Removal) -> str:

@@ -16,9 +16,10 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName, always
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, always
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure, phrase_write
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import UNGUARDED, Candidates
@@ -97,6 +98,7 @@ class Renewals(Candidates):
             self._reported.add(key)
         self.violated(
             ONE_LEADER,
+            ObjectName("leases", lease),
             f"{actor} {what} while {holder} renews Lease {lease}",
             (updates.first.place, f"{holder} updates the Lease at {format_timestamp(updates.first.ended)}"),
             (updates.last.place, f"only {holder} updates it up to {format_timestamp(updates.last.ended)}"),

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, compare
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
@@ -112,7 +113,7 @@ class Revisions(Rule):
         if may_have_expired or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
             return
         reason = f"{version.what} and {other} both have resourceVersion {sighting.at}"
-        self.violated("revision_unique", reason, (first.place, version.what), (sighting.place, other))
+        self.violated("revision_unique", version.life, reason, (first.place, version.what), (sighting.place, other))
 
     def overtaken(self, request: Request, later: Request) -> None:
         clock = self.clocks.all[request.clock]
@@ -122,6 +123,7 @@ class Revisions(Rule):
         elif self.history.lost_at is None:
             self.violated(
                 "revisions_follow_time",
+                STORE,
                 f"a response has resourceVersion {request.at} before the write that gets {later.at} is sent",
                 (request.place, f"this {request.verb} returns resourceVersion {request.at} at {format_timestamp(request.ended)}"),
                 (later.place, f"this {later.verb} starts at {format_timestamp(later.began)} and gets {later.at}"),
@@ -143,6 +145,7 @@ class Revisions(Rule):
         what = f"{describe_named_object(second.resource, second.name)} at resourceVersion {second.at}"
         self.violated(
             "bind_once" if field == "spec.nodeName" else choose_violated_property(first, second),
+            first,
             f"{what}: {field} is {one} in {SOURCES[first.source]}, but {other} in {SOURCES[second.source]}",
             (first.place, f"{field} is {one}"),
             (second.place, f"{field} is {other}"),
@@ -159,7 +162,13 @@ class Revisions(Rule):
             return False
         if not self._is_reused(version, sighting):
             reason = f"two writes of {version.what} are accepted, and both get resourceVersion {version.at}"
-            self.violated("revision_unique", reason, (first.place, f"the {first.verb}"), (second.place, f"another {second.verb}"))
+            self.violated(
+                "revision_unique",
+                version.life,
+                reason,
+                (first.place, f"the {first.verb}"),
+                (second.place, f"another {second.verb}"),
+            )
         return True
 
     def _is_reused(self, version: Version, sighting: Sighting) -> bool:
@@ -173,6 +182,7 @@ class Revisions(Rule):
         self.history.note_restore(later.began)
         self.violated(
             "revision_not_reused",
+            version.life,
             f"resourceVersion {version.at} is given out a second time, after a restore",
             (earlier.place, f"{first} gets it at {format_timestamp(earlier.ended)}"),
             (later.place, f"{second} gets it at {format_timestamp(later.began)}"),

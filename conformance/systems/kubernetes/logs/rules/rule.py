@@ -2,7 +2,7 @@
 
 To add a rule, subclass `Rule`, define the hooks that it needs, and list it in __init__.py and its property in
 facts/properties.py. A rule calls `self.checked(id)` whenever it makes a comparison that could fail, and `self.violated(id,
-reason, *lines)` when one does. A property that was never `checked` is not reported as holding.
+object, reason, *lines)` when one does. A property that was never `checked` is not reported as holding.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from itertools import count
 from typing import ClassVar, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ETCD, LIST, WATCH, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure, Unfenced
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History

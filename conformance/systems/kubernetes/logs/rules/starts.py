@@ -11,6 +11,7 @@ from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Start
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence
 from kubeproof.conformance.systems.kubernetes.logs.rules.completeness import is_selected
@@ -36,7 +37,13 @@ class Starts(Absences):
             self.checked(FRESH)
             if listing.at < start.oldest:
                 reason = f"{stream.name} starts at resourceVersion {listing.at}, but has requested at least {start.oldest}"
-                self.violated(FRESH, reason, (start.request.place, "the request"), (listing.place, "the end of its objects"))
+                self.violated(
+                    FRESH,
+                    ObjectName(listing.resource),
+                    reason,
+                    (start.request.place, "the request"),
+                    (listing.place, "the end of its objects"),
+                )
         if start.wants_latest:
             self.agenda.run_after(start.request, partial(self._check_time, stream, listing, start))
 
@@ -51,7 +58,7 @@ class Starts(Absences):
             if latest.at > at:
                 reason = f"{stream.name} starts with {latest.what} at resourceVersion {at}, and omits its change at {latest.at}"
                 lines = (place, "it is ADDED"), (latest.place, "it changes"), end
-                self.violated(STATE, reason, *lines, is_certain=history.has_lost_nothing)
+                self.violated(STATE, latest.life, reason, *lines, is_certain=history.has_lost_nothing)
         names = {name for name, _, _ in start.items}
         for version in history.iter_live(listing.resource, stream.namespace):
             if version.life.name in names:
@@ -61,7 +68,7 @@ class Starts(Absences):
             if stream.shows_all:
                 self.note_absence(version, Absence(STATE, reason, evidence, listing.at, None, history.has_lost_nothing))
             elif is_selected(stream, version) and history.has_lasted(version, listing.at):
-                self.violated(STATE, reason, *evidence, is_certain=history.has_lost_nothing)
+                self.violated(STATE, version.life, reason, *evidence, is_certain=history.has_lost_nothing)
 
     def _check_time(self, stream: Stream, listing: Listing, start: Start) -> None:
         """Check that the state has every write that had ended when the watch was requested."""
@@ -72,6 +79,7 @@ class Starts(Absences):
         if stale := self._find_stale(listing, start, window.first):
             self.violated(
                 FRESH,
+                ObjectName(listing.resource),
                 f"{stream.name} has no resourceVersion, but starts before the store's {window.first}: {stale[1]}",
                 (window.after.place, f"the store has reached {window.first} by {format_timestamp(window.after.ended)}"),
                 (start.request.place, f"the watch is requested at {format_timestamp(start.request.began)}"),

@@ -43,6 +43,7 @@ class Succession(Rule):
         if life.removal is not None:
             self.violated(
                 "no_change_after_delete",
+                version.life,
                 f"{version.what} with uid {life.uid} has resourceVersion {version.at} after its deletion at {life.removal.at}",
                 (life.removal.place, "it is deleted"),
                 (version.place, f"it has resourceVersion {version.at}"),
@@ -63,7 +64,9 @@ class Succession(Rule):
                 self.checked("delete_hits_uid")
             if write.expected_uid != version.life.uid:
                 reason = f"the {write.verb} of {version.what} with uid {write.expected_uid} affects uid {version.life.uid}"
-                self.violated("delete_hits_uid", reason, (write.place, f"the precondition was uid {write.expected_uid}"))
+                self.violated(
+                    "delete_hits_uid", version.life, reason, (write.place, f"the precondition was uid {write.expected_uid}")
+                )
         if write.expected in (0, version.at):
             return
         before = version.before
@@ -75,11 +78,12 @@ class Succession(Rule):
                 return
         accepted = write.place, f"the {write.verb} with resourceVersion {write.expected} is accepted and gets {version.at}"
         if write.expected > version.at:
-            self.violated("cas_no_lost_update", f"{version.what}: {accepted[1]}, which is lower", accepted)
+            self.violated("cas_no_lost_update", version.life, f"{version.what}: {accepted[1]}, which is lower", accepted)
         elif before is not None and before.until >= write.expected:
             had = f"was deleted at {before.at}" if before.change == facts.DELETED else f"had {before.at}"
             self.violated(
                 "cas_no_lost_update",
+                version.life,
                 f"the {write.verb} of {version.what} with resourceVersion {write.expected} is accepted, but the object {had}",
                 (before.place, f"{version.what} {had}"),
                 accepted,
@@ -91,6 +95,7 @@ class Succession(Rule):
         what = "a list at" if listed.source == facts.LIST else "a get that requests at least"
         self.violated(
             "list_consistent",
+            version.life,
             f"{what} resourceVersion {before.until} has {version.what} at {before.at}, "
             f"although it {_phrase(version)} at {version.at}",
             (version.typed.place, f"{version.what} {_phrase(version)} at resourceVersion {version.at}"),
@@ -107,6 +112,7 @@ class Succession(Rule):
             self.history.note_lost_write(read.began)
         self.violated(
             "list_consistent" if read.verb == "list" else "acknowledged_write_is_kept",
+            new.life,
             f"{new.what} has lost the write with resourceVersion {new.at}: a later {read.verb} returns {old.at}",
             (new.typed.place, f"{new.what} {_phrase(new)} at resourceVersion {new.at}"),
             (window.after.place, f"the store has reached {window.after.at} by {format_timestamp(window.after.ended)}"),
@@ -135,7 +141,7 @@ class Succession(Rule):
         else:
             property_ = "metadata_never_goes_back"
             reason = f"{version.what} changes its uid from {before.life.uid} to {version.life.uid}"
-        self.violated(property_, reason, *lines, is_certain=self.history.has_lost_nothing)
+        self.violated(property_, version.life, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def _check_metadata(self, version: Version, known: Version, old: Metadata, new: Metadata) -> None:
         if new.generation < old.generation:
@@ -149,6 +155,7 @@ class Succession(Rule):
     def _report_metadata(self, version: Version, known: Version, field: str, old: object, new: object) -> None:
         self.violated(
             "metadata_never_goes_back",
+            version.life,
             f"the {field} of {version.what} changes from {old or 'none'} to {new or 'none'}",
             (known.place, f"it is {old or 'absent'} at resourceVersion {known.at}"),
             (version.place, f"it is {new or 'absent'} at resourceVersion {version.at}"),

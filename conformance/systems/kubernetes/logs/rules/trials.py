@@ -11,6 +11,7 @@ from collections.abc import Sequence
 import msgspec
 
 from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE, ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SPARES_OLD_ETCD, SUCCEEDS
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import parse_query_options
@@ -36,7 +37,7 @@ class Successes(Rule):
             if trial.code in BLAMELESS:
                 self.findings.obstacles.setdefault(SUCCEEDS.id, reason)
             elif problem:
-                self.violated(SUCCEEDS.id, reason, (trial.place, "no fault explains this"))
+                self.violated(SUCCEEDS.id, ObjectName(trial.resource), reason, (trial.place, "no fault explains this"))
 
 
 class ProgressRequests(Rule):
@@ -49,7 +50,9 @@ class ProgressRequests(Rule):
             self.checked(SPARES_OLD_ETCD.id, traffic.watch_requests)
             if count := traffic.progress_requests:
                 reason = f"{traffic.server} sends {count} progress requests to etcd {traffic.etcd_version}"
-                self.violated(SPARES_OLD_ETCD.id, f"{reason}, so its cache can miss events", (place, "as its proxy has counted"))
+                self.violated(
+                    SPARES_OLD_ETCD.id, STORE, f"{reason}, so its cache can miss events", (place, "as its proxy has counted")
+                )
 
 
 def lacks_fix(version: str, fixes: Sequence[tuple[int, int, int]]) -> bool:

@@ -9,15 +9,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.format import TraceVerdicts, Violation
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, RunReader, make_run_format
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.impl.release import MIXED, Release
 
@@ -38,16 +40,16 @@ def _reproduce_violation(path: str, run: RunReader[Event], limits: Limits) -> tu
     return describe_incident(counterexample, places), events
 
 
-def _check(path: str, blocks: Iterator[bytes], limits: Limits) -> TraceVerdicts:
+def _check(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
     """Check a Run by replaying it. One that cannot be reproduced is no record of a real cluster, and so is invalid."""
     run = RunReader[Event](path, Event, blocks)
     try:
         found, events = _reproduce_violation(path, run, limits)
     except ReplayMismatch as different:
         raise InvalidInput(path, different.line, f"the Run does not happen again: {different.problem}") from None
-    violation = Violation(found.property, found.message, found.evidence)
+    account = Account(findings=[Finding(found.property, found.message, evidence=found.evidence)])
     details = CheckDetails(violations=[found], release=Release.parse(run.header.options.get("release", MIXED)).label)
-    return TraceVerdicts(events, {violation.property: Verdict.VIOLATED}, [violation], details=details)
+    return CheckedTrace(events, account, details=details)
 
 
 FORMATS = (make_run_format(SYSTEM, _check),)

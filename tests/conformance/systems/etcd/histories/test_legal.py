@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories import linearizable
@@ -23,7 +24,7 @@ def violated(seed: int) -> list[str]:
     operations, events = watched_history(random, random.randrange(1, 30), random.randrange(1, 4), random.choice((0, 0.1, 0.3)))
     watches = [watch(random, events) for _ in range(random.randrange(3))]
     judged = judge(Recording(operations, (), watches, None, False, lambda _: ("", None)), Limits())
-    return [name for name, verdict in judged.properties.items() if verdict is Verdict.VIOLATED]
+    return [name for name, verdict in decide(judged.account).properties.items() if verdict is Verdict.VIOLATED]
 
 
 @pytest.mark.parametrize(
@@ -36,7 +37,7 @@ def test_what_is_legal(seeds: Iterable[int]) -> None:
 
 def test_without_an_order_watches_are_compared_with_none(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a limit or a wrong answer there is no order of the operations."""
-    unknown = linearizable.Linearizability(Verdict.UNKNOWN, limit="planted")
+    unknown = linearizable.Linearizability(limit="a limit")
     monkeypatch.setattr(linearizable, "check_linearizability", lambda *_: unknown)
     for seed in (*range(200), 3528, 11862):
         assert violated(seed) == [], seed

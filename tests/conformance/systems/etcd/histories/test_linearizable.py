@@ -21,7 +21,7 @@ def test_random_histories(seeds: range) -> None:
     for seed in seeds:
         random = Random(seed)
         operations = history(random, random.randrange(4, 16), random.randrange(2, 5), random.choice((0, 0.1, 0.3)))
-        assert check_linearizability(operations, {}, InitialStore(), Limits()).verdict is Verdict.HOLDS, seed
+        assert check_linearizability(operations, {}, InitialStore(), Limits()).is_ordered, seed
         for _ in range(random.randrange(1, 3)):
             operations = changed(operations, random)
         expected = Verdict.HOLDS if is_linearizable(EtcdModel(operations), called(operations)) else Verdict.VIOLATED

@@ -12,6 +12,7 @@ import pytest
 
 from benchmarks.etcd_report import write_report
 from kubeproof.conformance.run.compiling import Compiler
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.histories.judge import judge
@@ -72,7 +73,7 @@ def test_ordinary_reports_are_confirmed(tmp_path: Path) -> None:
         )
         is_simple = len({each.revision for each in events}) == len(events)
         found = check_long_report(write(tmp_path, operations=operations, watch=[everything]), Limits(), 0)
-        assert not is_simple or (found is not None and set(found.properties.values()) == {Verdict.HOLDS}), seed
+        assert not is_simple or (found is not None and set(decide(found.account).properties.values()) == {Verdict.HOLDS}), seed
 
 
 def test_only_the_longest_reports_wait_for_the_compiler(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
+from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z")
 SHIFTS = {"earlier": -45, "later": 45}
@@ -140,7 +140,7 @@ def encoded(lines):
 
 def checked(texts):
     """The result of checking files, which are given as encoded lines."""
-    return check_recordings([Recording(name, iter([b"".join(lines)])) for name, lines in texts.items()], Limits())
+    return decide_recordings([Recording(name, iter([b"".join(lines)])) for name, lines in texts.items()], Limits())
 
 
 def is_detected(texts, edit):

@@ -13,12 +13,12 @@ from urllib.parse import urlencode
 
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.store.records import EventType
 from kubeproof.impl.store.requests import TxnRequest
 from tests.conformance.systems.kubernetes.logs.cluster_logs import METHODS, time
+from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 FINALIZERS = ["example.com/cleanup"]
@@ -168,4 +168,4 @@ class Races(Alone):
 def check(lines, source="kubeproof conform apiserver"):
     header = {"kubeproof": "run", "version": 1, "system": "kubernetes", "source": source}
     text = "".join(f"{json.dumps(line)}\n" for line in (header, *lines)).encode()
-    return check_recordings([Recording("run.ndjson", iter([text]))], Limits(), rules=())
+    return decide_recordings([Recording("run.ndjson", iter([text]))], Limits(), rules=())

@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
+from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.conformance.systems.kubernetes.logs.naive import ORACLES
 
 pytestmark = pytest.mark.long
@@ -204,7 +204,7 @@ def judged(logs: Logs) -> dict[str, Any]:
     files = {"audit.log": logs.audit, "watches.ndjson": logs.watches}
     texts = [(name, b"".join(json.dumps(line).encode() + b"\n" for line in lines)) for name, lines in files.items()]
     found = [Recording(name, iter([text])) for name, text in texts if text]
-    return dict(check_recordings(found, Limits()).properties)
+    return dict(decide_recordings(found, Limits()).properties)
 
 
 Steps = list[Callable[[Logs, Random], None]]

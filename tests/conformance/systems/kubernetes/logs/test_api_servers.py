@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT, RACES, Findings
+from kubeproof.conformance.systems.kubernetes.logs.hazards import RACES
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, NO_BUGS
 from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, STREAMING, Races, check
 
 
 def list_violated(lines, **options):
-    return {(violation.property, violation.hazard) for violation in check(lines, **options).violations}
+    return {(violation.property, violation.code) for violation in check(lines, **options).violations}
 
 
 def with_object(**metadata):
@@ -37,7 +37,7 @@ def test_the_hazards_are_those_that_the_store_has_seen(seeds):
         test = Races(seed, AS_RELEASED).play(60)
         assert {hazard for _, hazard in list_violated(test.lines)} == test.hazards, seed
         seen |= test.hazards
-    assert seen == RACES.keys()
+    assert seen == set(RACES)
 
 
 @pytest.mark.long
@@ -101,13 +101,6 @@ def test_an_ignored_finalizer_is_no_hazard_without_a_race():
         if value := line["args"].get("object") or line["args"].get("responseObject"):
             value["metadata"]["finalizers"] = FINALIZERS
     assert list_violated(test.lines) == {("finalizers_delay_removal", "")}
-
-
-def test_a_frequent_hazard_hides_no_other_violation():
-    findings = Findings()
-    for hazard in ["known"] * 2 * KEPT + [""]:
-        findings.report_violation("id", "reason", hazard=hazard)
-    assert [finding.hazard for finding in findings.found["id"]] == ["known"] * KEPT + [""]
 
 
 @pytest.mark.parametrize(

@@ -9,11 +9,11 @@ import pytest
 import kubeproof
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
+from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 CONTROLLER, BINDER = "system:serviceaccount:kube-system:pod-maker", "system:kube-scheduler"
 AUDIT, WATCHES, ETCD = "audit.log", "watches.ndjson", "etcd.ndjson"
@@ -44,7 +44,7 @@ def no_deletion(_write, _history):
 def check(logs, files=(AUDIT,), rules=(two_pods, fast_disks), **options):
     texts = {name: "".join(json.dumps(line) + "\n" for line in lines) for name, lines in logs.files(*files).items()}
     recordings = [Recording(name, iter([text.encode()])) for name, text in texts.items()]
-    return check_recordings(recordings, Limits(), rules=rules, **options)
+    return decide_recordings(recordings, Limits(), rules=rules, **options)
 
 
 def verdict(logs, rule, files=(AUDIT,), **options):
@@ -69,7 +69,7 @@ def ended(logs):
 @pytest.mark.parametrize("files", SOURCES)
 def test_a_violation_names_actor_object_values_and_line(files):
     [violation] = check(ended(cluster("a", "b", "c")), files).violations
-    assert violation.reason.endswith("pod-maker creates Pod team/c: expected at most 2 pods, got 3")
+    assert violation.message.endswith("pod-maker creates Pod team/c: expected at most 2 pods, got 3")
     assert (violation.evidence[0].file, violation.evidence[0].line) == (AUDIT, 5)
 
 
@@ -152,7 +152,7 @@ def test_a_missing_request_makes_a_violation_uncertain():
     [write] = found.details.unconfirmed
     assert (found.properties["two_pods"], write.evidence[0].line) == ("unknown", 5)
     assert write.evidence[0].what.startswith("the logs lack writes of pods")
-    assert "pod-maker creates Pod team/c" in found.remark
+    assert "pod-maker creates Pod team/c" in found.gaps[0].reason
 
 
 def test_writes_without_bodies_get_an_audit_rule():
@@ -257,7 +257,7 @@ def test_of_two_requests_with_one_version_the_deletion_has_deleted():
     logs.audit.append(logs.audit[-1] | {"verb": "delete", "user": {"username": CONTROLLER}, "stageTimestamp": time(logs.now + 2)})
     logs.audit[-2]["requestObject"] = logs.audit[-1]["requestObject"] = {}
     [violation] = check(ended(logs), rules=[no_deletion]).violations
-    assert "pod-maker deletes Pod team/a" in violation.reason
+    assert "pod-maker deletes Pod team/a" in violation.message
 
 
 def test_a_controller_may_react_to_a_deletion_before_the_pod_is_removed():

@@ -74,7 +74,7 @@ def test_diverged_members_are_explained_by_the_field():
     logs.audit[-1]["responseObject"]["spec"]["image"] = "two"
     (violation,) = result_of(logs, AUDIT).violations
     assert violation.property == "revision_unique"
-    assert 'spec.image is "one" in the response to a write, but "two" in a get' in violation.reason
+    assert 'spec.image is "one" in the response to a write, but "two" in a get' in violation.message
 
 
 # ---- 404, deletions, and a second 201
@@ -492,7 +492,8 @@ def test_memory_is_bounded_by_live_objects(monkeypatch):
 
     judges = []
     monkeypatch.setattr(history, "REMEMBERED", 40)
-    monkeypatch.setattr(check, "add_invariant_verdicts", lambda result, judge, *_: judges.append(judge) or result)
+    build = check.build_log_result
+    monkeypatch.setattr(check, "build_log_result", lambda judge, *rest: judges.append(judge) or build(judge, *rest))
     logs = Logs()
     for number in range(500):
         logs.write("admin", "pods", f"n{number}/a", spec={})

@@ -11,8 +11,8 @@ import pytest
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
+from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.recorded import TESTDATA, needs_recordings
 from tests.sampling import sample
 
@@ -31,7 +31,7 @@ def audit_logs(servers=SERVERS):
 
 
 def check(files, jobs=1):
-    return check_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits(), jobs=jobs)
+    return decide_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits(), jobs=jobs)
 
 
 def without_surge(files):

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
+from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 
 def read_events(path):
@@ -21,7 +21,7 @@ def read_events(path):
 
 def check_events(events, **options):
     text = "".join(json.dumps(event) + "\n" for event in events)
-    return check_recordings([Recording("audit.log", iter([text.encode()]))], Limits(), **options)
+    return decide_recordings([Recording("audit.log", iter([text.encode()]))], Limits(), **options)
 
 
 def is_lowered_by_eks(event):

@@ -40,6 +40,6 @@ def outcome(*files: list[Fact], merges: bool = False) -> tuple[str, str]:
         return "invalid", str(error)
     for violation in judged.violations:
         return violation.property, "; ".join(
-            [violation.reason, *(f"line {each.line}: {each.what}" for each in violation.evidence)]
+            [violation.message, *(f"line {each.line}: {each.what}" for each in violation.evidence)]
         )
     return "holds", ""

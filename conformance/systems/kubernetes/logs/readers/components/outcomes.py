@@ -1,13 +1,14 @@
 """The ids of the Raft properties that ordinary logs can decide, and the collector of the results.
 
-The checks in raft.py, leases.py and damage.py all report to one `Outcomes`. logs/ordinary.py then turns it into verdicts.
+The checks in raft.py, leases.py and damage.py all report to one `Outcomes`. logs/ordinary.py then adds it to the account.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.run.format import Violation
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 
 ELECTION_SAFETY = "election_safety"
@@ -29,11 +30,12 @@ class Outcomes:
     checked: set[str] = field(default_factory=set)
     obstacles: dict[str, str] = field(default_factory=dict)
     doubts: dict[str, str] = field(default_factory=dict)
-    violations: list[tuple[Entry, Violation]] = field(default_factory=list)
+    violations: list[tuple[Entry, TraceFinding]] = field(default_factory=list)
     suspects: list[tuple[Entry, str]] = field(default_factory=list)
 
     def report_violation(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
         """Note a violation, which the last of the lines completes."""
         self.checked.add(id_)
         evidence = [entry.to_evidence(what) for entry, what in (lines[-1], *lines[:-1])]
-        self.violations.append((lines[-1][0], Violation(id_, reason, evidence)))
+        last = lines[-1][0]
+        self.violations.append((last, Finding(id_, reason, objects=(last.log.name,), evidence=evidence)))

@@ -1,0 +1,127 @@
+"""The known flaws of Kubernetes that the rules recognize in logs, each with the cause that must fit a finding.
+
+A rule passes what has happened to the wrong object, so a race elsewhere in the logs excuses nothing. `conform apiserver` allows
+HAZARDS, since it tests a server. `kubeproof check` reports them with their own advice, since they have damaged a cluster.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, apply_excuses
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+
+REMOVES_SUCCESSOR = "last_finalizer_removes_successor"
+IGNORES_VERSION = "last_finalizer_ignores_version"
+IGNORES_FINALIZER = "deletion_ignores_new_finalizer"
+RACES = (REMOVES_SUCCESSOR, IGNORES_VERSION, IGNORES_FINALIZER)
+"""The races by which kube-apiserver itself violates its guarantees: it decides on a removal, and deletes in a second step."""
+PAGES_BY_NAMESPACE = "namespace_selector_breaks_pages"
+LOSES_STATUS = "last_finalizer_loses_status"
+_OF_PROPAGATION = frozenset({"orphan", "foregroundDeletion"})
+"""A deletion with another propagation policy drops these finalizers by itself."""
+
+
+class StaleRemoval(NamedTuple):
+    """A request that has removed an object, although that had `later` versions than the one that it names."""
+
+    request: Request
+    window: Window
+    later: Sequence[Version]
+
+
+def list_finalizers(version: Version) -> list[str]:
+    """Return the finalizers that must delay any removal of an object."""
+    finalizers = version.object.metadata.finalizers if version.object else None
+    return [name for name in finalizers or () if name not in _OF_PROPAGATION]
+
+
+def deletes_by_name(request: Request) -> bool:
+    """Whether kube-apiserver has no uid when it deletes the key after the last finalizer. Only an update passes it on."""
+    return request.verb == "patch" or (request.verb == "update" and not request.expected_uid)
+
+
+def _has_released_predecessor(_finding: LogFinding, for_predecessor: Request) -> bool:
+    return deletes_by_name(for_predecessor)
+
+
+def _has_changed_meanwhile(_finding: LogFinding, removal: StaleRemoval) -> bool:
+    """kube-apiserver does compare with the store, so its race explains only versions that came during the request."""
+    return removal.request.verb != "delete" and removal.later[0].at > removal.window.first
+
+
+def _has_lost_only_status(finding: LogFinding, removal: StaleRemoval) -> bool:
+    is_only_status = all(version.write and version.write.subresource == "status" for version in removal.later)
+    return is_only_status and _has_changed_meanwhile(finding, removal)
+
+
+def _was_read_without_finalizers(_finding: LogFinding, readable: Sequence[Version]) -> bool:
+    return not all(map(list_finalizers, readable))
+
+
+def _continues_narrowed_list(_finding: LogFinding, empty_or_repeated: Listing) -> bool:
+    """kube-apiserver narrows only the first page to the namespace of a selector, and reads its token as if it had not.
+
+    See `MatchesSingleNamespace` in k8s.io/apiserver.
+    """
+    scope = empty_or_repeated.scope
+    page = empty_or_repeated.page
+    is_narrowed = not scope.namespace and re.search(r"(^|,)metadata\.namespace=", scope.fields)
+    return bool(is_narrowed and page and page.token)
+
+
+def _index(*excuses: Excuse[Any]) -> dict[str, Excuse[Any]]:
+    return {excuse.id: excuse for excuse in excuses}
+
+
+HAZARDS = _index(
+    Excuse(
+        REMOVES_SUCCESSOR,
+        "A patch that removes the last finalizer can delete the next object of that name, even with a uid.",
+        ("removal_is_requested", "delete_hits_uid"),
+        ALL_RELEASES,
+        _has_released_predecessor,
+    ),
+    Excuse(
+        IGNORES_VERSION,
+        "A write that removes the last finalizer can delete a later version than the resourceVersion that it names.",
+        ("cas_no_lost_update",),
+        ALL_RELEASES,
+        _has_changed_meanwhile,
+    ),
+    Excuse(
+        IGNORES_FINALIZER,
+        "A deletion can remove an object that has got a finalizer meanwhile (kubernetes#77988).",
+        ("finalizers_delay_removal",),
+        ALL_RELEASES,
+        _was_read_without_finalizers,
+    ),
+    Excuse(
+        PAGES_BY_NAMESPACE,
+        "A list of all namespaces that selects one by metadata.namespace ends after a page, or repeats that page.",
+        ("list_consistent",),
+        ALL_RELEASES,
+        _continues_narrowed_list,
+    ),
+)
+TOLERATED = _index(
+    Excuse(
+        LOSES_STATUS,
+        "a known race of kube-apiserver, which has lost only the status of a terminating object",
+        ("cas_no_lost_update",),
+        ALL_RELEASES,
+        _has_lost_only_status,
+    ),
+)
+"""Even `kubeproof check` allows these: Kubernetes' own components cause them, and no administrator can prevent it."""
+
+
+def match_hazards(finding: LogFinding, circumstances: object, *ids: str) -> LogFinding:
+    """Return a finding with the first of these hazards whose cause is in its circumstances. Logs name no release of a server."""
+    known = HAZARDS | TOLERATED
+    return apply_excuses(finding, [known[id_] for id_ in ids], None, circumstances)
