@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_CHANGE_AT_A_TIME,
     READS_ARE_LINEARIZABLE,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 RECEIVED_VOTES = (Receive, "MsgVoteResp")
 RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgAppResp")
@@ -36,7 +36,7 @@ class Premature(Exception):
     whose facts may be incomplete.
     """
 
-    def __init__(self, needs: str, explain: Callable[[Container[str]], Violation | CannotBeJudged]) -> None:
+    def __init__(self, needs: str, explain: Callable[[Container[str]], WrongEvent | CannotBeJudged]) -> None:
         self.needs = needs
         self.explain = explain
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.raft.facts.sentences import describe_fact
 from kubeproof.conformance.systems.raft.trace.guards import APPLIES_COMMITTED
 from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
-from kubeproof.conformance.systems.raft.trace.violation import Violation
+from kubeproof.conformance.systems.raft.trace.violation import WrongEvent
 from kubeproof.conformance.workers.interruptions import make_gap
 
 
@@ -54,7 +54,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
         return result
     except Failure as failure:
         error = failure.error
-        if not isinstance(error, Violation):
+        if not isinstance(error, WrongEvent):
             raise InvalidInput(*place(failure.number), str(error)) from error
         error.happened = describe_fact(failure.fact, has_run=str(failure.fact.node) in cluster.nodes)
         causes = [cause for cause in error.evidence if cause.line != failure.number]
@@ -74,7 +74,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
     return summarize(f"no facts of the added voters {format_voters(tuple(without_facts))}" if without_facts else "")
 
 
-def _advise(cluster: FactCluster, violation: Violation) -> str:
+def _advise(cluster: FactCluster, violation: WrongEvent) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
         return "each write counts as durable once it is printed; if the library defers its writes, print `stored` too"
     if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_CHANGE_AT_A_TIME,
     STATE_MACHINE_SAFETY,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 _FORGET_EVERY = 4096
 """Payloads that no log has any more are forgotten when snapshots have advanced by so many entries."""
@@ -54,7 +54,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
     if node.role == "StateLeader":
         reason = f"it replaces entry {index} while it is leader in term {node.term}"
         evidence = (cluster.reigns[node.term].cite_election(), node.cite_last_append())
-        raise Violation(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
+        raise WrongEvent(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
     if index <= node.base:  # what a snapshot covers is not read again
         if entries and index + len(entries) <= node.base + 1:
             return old
@@ -63,7 +63,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
     log = extend_log(cluster, node, old.take_prefix(index - 1), entries, node.term)
     if (shared := measure_common_prefix(old, log)) < node.commit:
         reason = f"it truncates entry {shared + 1}, which is committed"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_commit(),))
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_commit(),))
     if shared < node.durable.log.last:
         _require_conflict(cluster, node, old.take_prefix(shared + 1))
     node.durable.replace(log)
@@ -84,12 +84,12 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
     committed = cluster.find_commit_before(node.term if cluster.defers_writes else node.term + 1)
     if committed is not None and deleted.last <= committed.index:
         reason = f"it deletes entry {deleted.last}, which is committed"
-        violation = Violation(
+        violation = WrongEvent(
             STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_append(), cluster.cite_last_commit())
         )
     elif deleted.get_last_term() == node.term:
         reason = f"it deletes entry {deleted.last} of its own term {node.term}, which cannot conflict with the leader's log"
-        violation = Violation(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
+        violation = WrongEvent(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     else:
         return
     raise Premature(f"the commit of an entry that node {node.id} lacks", lambda _: violation)
@@ -129,7 +129,7 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
         raise _explain_different_starts(node)
     if term < (before.get_last_term() or 0):
         reason = f"it has entry {index} of term {term} behind one of term {before.get_last_term()}"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
+        raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     known = cluster.segments.setdefault(term, log.segment)
     if known is not log.segment:
         rival_entry = Log(known, min(max(index, known.start), known.last))
@@ -137,7 +137,7 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
         has_same_predecessor = before.segment is known or (before.segment is known.parent and index == known.start)
         how = "with other data" if has_same_predecessor else "behind other entries"
         reason = f"it has entry {index} of term {term} {how} than the leader of that term has written"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(next((holder.cite_last_append() for holder in holders), None),))
+        raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(next((holder.cite_last_append() for holder in holders), None),))
 
 
 def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, entry: Entry) -> None:
@@ -155,7 +155,7 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
         cluster.known_memberships.add(declared)
         if cluster.declared.setdefault(log, declared) != declared:
             reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
-            raise Violation(LOG_MATCHING, node.id, reason)
+            raise WrongEvent(LOG_MATCHING, node.id, reason)
     node.members = cluster.declared.get(log) or node.get_membership()
 
 
@@ -238,7 +238,7 @@ def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, ow
     cluster.checked.add(CONFIG_CHANGE.id)
     if own != expected:
         voters = f"the voters {format_voters(*own)}, but entry {change} has made them {format_voters(*expected)}"
-        raise Violation(CONFIG_CHANGE, node.id, f"it has a snapshot of entry {covered.last} with {voters}")
+        raise WrongEvent(CONFIG_CHANGE, node.id, f"it has a snapshot of entry {covered.last} with {voters}")
 
 
 def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
@@ -247,7 +247,7 @@ def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term:
         log = cluster.committed.take_prefix(index)
         if log.get_last_term() not in (None, term):
             reason = f"it takes entry {index} of term {term} for committed, but that of term {log.get_last_term()} is committed"
-            raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.cite_last_commit(),))
+            raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.cite_last_commit(),))
         return log
     segment = cluster.segments.get(term)
     if segment is None or not segment.start <= index <= segment.last:

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, ONE_CHANGE_AT_A_TIME
-from kubeproof.conformance.systems.raft.trace.violation import Violation
+from kubeproof.conformance.systems.raft.trace.violation import WrongEvent
 
 # ---- which one counts
 
@@ -81,7 +81,7 @@ def require_voter(cluster: FactCluster, node: FactServer) -> None:
     voters = {voter for members in options for half in members for voter in half}
     if voters and node.id not in voters:
         reason = f"it becomes leader, but is none of the voters {format_voters(*options[0])}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))
 
 
 def _find_membership(cluster: FactCluster, node: FactServer, log: Log) -> Membership:
@@ -127,7 +127,7 @@ def _require_succession(cluster: FactCluster, node: FactServer, old: Membership,
         f"it changes the voters from {format_voters(*old)} to {format_voters(*new)} in one step: "
         "expected a change of one voter, or a joint membership that has the old voters as one half"
     )
-    violation = Violation(ONE_CHANGE_AT_A_TIME, node.id, reason)
+    violation = WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason)
     raise Premature(f"the changes that lead to the voters {format_voters(*new)}", lambda _: violation)
 
 
@@ -141,4 +141,4 @@ def require_kept(cluster: FactCluster, node: FactServer, log: Log, own: Membersh
     if not log.find_last_change() or cluster.find_declared_membership(log) is not None:
         former = format_voters(*node.members)
         reason = f"it restarts with the voters {format_voters(*own)} instead of {former}, and no entry has changed them so"
-        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))

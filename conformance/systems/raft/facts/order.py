@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.raft.facts import damage, lines, steps
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, Premature
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.trace.times import parse_timestamp
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 _LOOKAHEAD = 1000
 """How many facts after a violation are read to find out whether the trace is damaged."""
@@ -40,7 +40,7 @@ def extract_line(number: int) -> int:
 class Failure(Exception):
     """Raised for a fact that is a violation or cannot be checked."""
 
-    def __init__(self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged) -> None:
+    def __init__(self, number: int, fact: lines.Fact, error: WrongEvent | CannotBeJudged) -> None:
         self.number = number
         self.fact = fact
         self.error = error
@@ -75,18 +75,18 @@ class Order:
         self._times[fact.node] = time
         return time
 
-    def _build_failure(self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged) -> Failure:
+    def _build_failure(self, number: int, fact: lines.Fact, error: WrongEvent | CannotBeJudged) -> Failure:
         # Threads read the clock before they take the lock of a file. If the file is ordered, its times prove nothing against it.
-        if self._goes_back is None or self.is_exact or not isinstance(error, Violation):
+        if self._goes_back is None or self.is_exact or not isinstance(error, WrongEvent):
             return Failure(number, fact, error)
         reason = "time: expected the facts of a node in the order of their times, but this one is older than the one before"
         return Failure(*self._goes_back, CannotBeJudged(f"{reason}; print them under one lock, or sort them"))
 
     def _review_error(
-        self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged, following: Sequence[damage.Numbered]
+        self, number: int, fact: lines.Fact, error: WrongEvent | CannotBeJudged, following: Sequence[damage.Numbered]
     ) -> Failure:
         """Return the failure to report: the given error, unless the following facts reveal that the trace is damaged."""
-        node = self.cluster.nodes.get(error.node) if isinstance(error, Violation) else None
+        node = self.cluster.nodes.get(error.node) if isinstance(error, WrongEvent) else None
         if node is not None and not isinstance(fact, lines.Start | lines.Append | lines.Snapshot):
             own_facts = [numbered for numbered in following if str(numbered[1].node) == node.id]
             if gap := damage.find_next_gap(node, own_facts):
@@ -124,7 +124,7 @@ class Order:
                     table[type(fact)](cluster, node, fact)
         except Premature as premature:
             raise self._search_for_cause(line, fact, premature, facts) from None
-        except (Violation, CannotBeJudged) as error:
+        except (WrongEvent, CannotBeJudged) as error:
             raise self._review_error(line, fact, error, _read_ahead(facts)) from None
         finally:
             self.count = count
@@ -151,14 +151,14 @@ class Order:
                 steps.check_fact(cluster, later)
             except CannotBeJudged as lack:
                 return Failure(later_line, later, lack)
-            except (Premature, Violation):
+            except (Premature, WrongEvent):
                 if isinstance(later, lines.Start | lines.Append | lines.Snapshot):
                     ignored.add(later.node)
                 continue
             # Retry the fact. Any outcome but Premature means that `later` was its missing cause.
             cluster.line = line
             with suppress(Premature):
-                with suppress(Violation, CannotBeJudged):
+                with suppress(WrongEvent, CannotBeJudged):
                     steps.check_fact(cluster, fact)
                 return Failure(line, fact, damage.explain_out_of_order(premature.needs, later_line))
         return self._build_failure(line, fact, error)
@@ -225,7 +225,7 @@ class Order:
             steps.check_fact(self.cluster, numbered.fact)
         except Premature as premature:
             return premature
-        except (Violation, CannotBeJudged) as error:
+        except (WrongEvent, CannotBeJudged) as error:
             raise self._build_failure(numbered.number, numbered.fact, error) from None
         self.count += 1
         return None
@@ -264,7 +264,7 @@ class Order:
                 if last.get(other.id, -inf) <= time + (self.skew or 0)
             ]
             failures.append((time, self._build_failure(number, fact, queue.premature.explain(incomplete))))
-        return min(failures, key=lambda timed: (isinstance(timed[1].error, Violation), timed[0]))[1]
+        return min(failures, key=lambda timed: (isinstance(timed[1].error, WrongEvent), timed[0]))[1]
 
 
 def _completes_write(later: lines.Fact, fact: lines.Fact) -> bool:

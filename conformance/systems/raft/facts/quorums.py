@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, STATE_MACHINE_SAFETY
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 
 def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
@@ -53,7 +53,7 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
             cluster.assumptions += 1
             return
 
-    def build_violation() -> Violation:
+    def build_violation() -> WrongEvent:
         return safety.explain_too_few_votes(node, options[0], tuple(sorted(voters)), votes.values())
 
     needs = f"the votes of a majority in term {term}"
@@ -124,9 +124,9 @@ def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> No
     if any(is_chosen(cluster, log) for log in logs):
         return
 
-    def explain(_incomplete: Container[str]) -> Violation:
+    def explain(_incomplete: Container[str]) -> WrongEvent:
         reason = f"it starts with the entries up to {index} applied, but no quorum has stored entry {index}"
-        return Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(), cluster.cite_last_commit()))
+        return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(), cluster.cite_last_commit()))
 
     raise Premature(f"entry {index} on a majority", explain)
 
@@ -186,7 +186,7 @@ def _explain_older_term(cluster: FactCluster, node: FactServer, index: int) -> P
 def _explain_too_few_holders(
     cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]
 ) -> Premature:
-    def build_violation() -> Violation:
+    def build_violation() -> WrongEvent:
         members = options[0]
         others = (cluster.nodes[voter] for voter in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
         shown = safety.cite_acknowledgements(node) or [*filter(None, (other.cite_last_append() for other in others))]

@@ -3,7 +3,7 @@
 A fact is a line about one state change of one node. Its handler checks that Raft allows the change, and then updates the
 `FactCluster`. `order` calls the handlers through the table `STEPS`. A handler may raise:
 
-- `Violation`, if the library has broken a rule of Raft;
+- `WrongEvent`, if the library has broken a rule of Raft;
 - `CannotBeJudged`, if the trace is at fault, for example because a hook is missing;
 - `Premature`, if another node's fact must be read first. Nothing that matters has changed then, so the fact can be retried.
 """
@@ -20,11 +20,11 @@ from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, MONOTONE_COMMIT, MONOTONE_TERM
 from kubeproof.conformance.systems.raft.trace.raft_events import Message, MessageType
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 
 def check_fact(cluster: FactCluster, fact: lines.Fact) -> None:
-    """Check one fact and apply it. Raises Violation, CannotBeJudged or Premature."""
+    """Check one fact and apply it. Raises WrongEvent, CannotBeJudged or Premature."""
     if isinstance(fact, lines.Start):
         _start(cluster, fact)
         return
@@ -56,7 +56,7 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
         if not log.has_prefix(node.durable.log):
             raise node.durable.explain_lost_entries(measure_common_prefix(log, node.durable.log))
     if fact.commit > log.last:
-        raise Violation(DURABLE_STATE, name, f"it starts with commit index {fact.commit}, which is beyond its log")
+        raise WrongEvent(DURABLE_STATE, name, f"it starts with commit index {fact.commit}, which is beyond its log")
     members = membership(fact.voters, fact.outgoing)
     memberships.require_kept(cluster, node, log, members)
     logs.note_held(node, log, fact.term)
@@ -145,7 +145,7 @@ def _handle_term(cluster: FactCluster, node: FactServer, fact: lines.Term | line
     term = fact.term
     if term < node.term:
         reason = f"it goes back from term {node.term} to term {term}"
-        raise Violation(MONOTONE_TERM, node.id, reason, evidence=(node.cite_last_term(),))
+        raise WrongEvent(MONOTONE_TERM, node.id, reason, evidence=(node.cite_last_term(),))
     _enter_term(cluster, node, term)
     if term > node.durable.term:
         _write(cluster, node, fact, "", f"node {node.id} enters term {term}")
@@ -366,7 +366,7 @@ def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> Non
     if sender is None or not messages.was_sent(sender, message):
         needs = f"a send of this {message.type} by node {message.from_}"
 
-        def explain(incomplete: Container[str]) -> Violation | CannotBeJudged:
+        def explain(incomplete: Container[str]) -> WrongEvent | CannotBeJudged:
             if sender is None or sender.id in incomplete:
                 return CannotBeJudged(
                     f"expected {needs}, whose facts are missing: give the whole files of all nodes, with --merge"

@@ -1,7 +1,7 @@
 """The Raft paper's rules for a node's state changes: entering a term, voting, becoming leader, committing and applying.
 
 The checkers of Runs (`runs`) and of `raft-facts` learn of these changes from different events, and then both call these
-functions. They raise a `Violation` if the change is not allowed. Otherwise they update the node, and note in `cluster.checked`
+functions. They raise a `WrongEvent` if the change is not allowed. Otherwise they update the node, and note in `cluster.checked`
 which properties the trace has exercised.
 """
 
@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_VOTE_PER_TERM,
     STATE_MACHINE_SAFETY,
 )
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
 
 
 def enter_term(cluster: PaperCluster, node: Server, term: int) -> None:
@@ -66,7 +66,7 @@ def require_commit_not_lower(node: Server, index: int) -> None:
     """A commit index goes down only by a restart."""
     if index < node.commit:
         reason = f"it lowers its commit index from {node.commit} to {index}"
-        raise Violation(MONOTONE_COMMIT, node.id, reason, evidence=(node.cite_last_commit(),))
+        raise WrongEvent(MONOTONE_COMMIT, node.id, reason, evidence=(node.cite_last_commit(),))
 
 
 def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
@@ -82,10 +82,10 @@ def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
     node.former = UNKNOWN_MEMBERSHIP
 
 
-def explain_second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> Violation:
+def explain_second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> WrongEvent:
     """Return the violation for a membership change appended before the one at `pending` is committed (Raft thesis, 4.1)."""
     reason = f"it appends a membership change while that of entry {pending} is not committed"
-    return Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.cite_last_commit()))
+    return WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.cite_last_commit()))
 
 
 def require_next(node: Server, index: int) -> None:
@@ -97,10 +97,10 @@ def require_next(node: Server, index: int) -> None:
     before = max((point for point in resume_points if point < index), default=None)
     if before is None:
         reason = f"it applies entry {index} to a state machine that has it already"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
     if command := _find_last_command(node.log, before, index - 1):
         reason = f"it applies entry {index}, but has not applied entry {command}"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
     node.snapshots = [snapshot for snapshot in node.snapshots if snapshot > index]
 
 
@@ -128,4 +128,4 @@ def require_agreement(cluster: PaperCluster, node: Server, change: Log) -> None:
     if known != own:
         others = format_voters(*known)
         reason = f"it has the voters {format_voters(*own)} after the change in entry {change.last}, but another node has {others}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(first,))
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(first,))

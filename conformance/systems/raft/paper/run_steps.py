@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChangeArgs, Message
 from kubeproof.conformance.systems.raft.trace.sent_messages import SentMessages
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 _LONGEST_BOOTSTRAP = 10_000
 
@@ -110,7 +110,7 @@ def switch_membership(cluster: RunCluster, node: RunServer, args: ApplyConfChang
         removed = set(node.voters) - set(voters)
         if unexplained := sorted((added | removed) - cluster.changed_members):
             reason = f"it takes the voters {format_voters(voters)}, but no change adds or removes node {unexplained[0]}"
-            raise Violation(CONFIG_CHANGE, node.id, reason)
+            raise WrongEvent(CONFIG_CHANGE, node.id, reason)
     node.former = node.get_membership()
     node.voters = voters
     node.outgoing = tuple(sorted(args.voters_outgoing or ()))
@@ -172,7 +172,9 @@ def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> No
             append_announced(cluster, node, last)
         log = _find_source_log(cluster, node, message)
         if log is None:
-            raise Violation(LOG_MATCHING, node.id, f"it sends entries behind index {message.index} that are not those of its log")
+            raise WrongEvent(
+                LOG_MATCHING, node.id, f"it sends entries behind index {message.index} that are not those of its log"
+            )
         log.take_prefix(message.index).segment.learn_term(message.index, message.log_term)
         replication.require_own_entries(node, log, message)
     claimed_commit = message.commit if message.snapshot is None else message.snapshot.index
@@ -180,7 +182,7 @@ def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> No
         observe_commit(cluster, node, claimed_commit)
     elif claimed_commit > cluster.committed.last:
         reason = f"it tells node {message.to} that entry {claimed_commit} is committed, which it is not"
-        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
+        raise WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
 
 
 def _find_source_log(cluster: RunCluster, sender: RunServer, append: Message) -> Log | None:
@@ -204,7 +206,7 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
         index = message.snapshot.index
         if index > cluster.committed.last:
             reason = f"it sends a snapshot of entry {index}, which is not committed"
-            raise Violation(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.cite_last_commit(),))
+            raise WrongEvent(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.cite_last_commit(),))
         node.snapshots.append(index)
         node.heard_commit = max(node.heard_commit, index)
         sent = cluster.committed.take_prefix(index)
@@ -249,7 +251,7 @@ def observe_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
     # Only an empty node that has heard from no other may bootstrap, and all do so with the same number of entries.
     if node.log.last or node.term > 1 or node.heard_term or cluster.bootstrap_length not in (0, last):
         broken = LEADER_APPEND_ONLY if node.role == "StateLeader" else LOG_MATCHING
-        raise Violation(broken, node.id, "its log is not what the events before give", "state.last_index", node.log.last, last)
+        raise WrongEvent(broken, node.id, "its log is not what the events before give", "state.last_index", node.log.last, last)
     if last > _LONGEST_BOOTSTRAP:
         raise CannotBeJudged(f"state.last_index: expected a bootstrap of at most {_LONGEST_BOOTSTRAP} entries, got {last}")
     cluster.assumptions += 1
@@ -274,16 +276,16 @@ def observe_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
         _commit_by_quorum(cluster, node, index)
     else:
         reason = f"it takes entry {index} for committed, although no leader has told it so"
-        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(node.cite_last_commit(),))
+        raise WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=(node.cite_last_commit(),))
 
 
 def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     """Check the commit index, or the index of the snapshot, with which a node starts."""
     if index > max(log.last for log in node.list_possible_logs()):
-        raise Violation(DURABLE_STATE, node.id, f"it starts with commit index {index}, which is beyond its log")
+        raise WrongEvent(DURABLE_STATE, node.id, f"it starts with commit index {index}, which is beyond its log")
     if index > cluster.committed.last and not cluster.is_bootstrap(node.log.take_prefix(min(index, node.log.last))):
         reason = f"it starts with commit index {index}, which no leader has reached"
-        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
+        raise WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
     if index > node.commit:
         _learn_commit(cluster, node, index)
 
@@ -291,7 +293,7 @@ def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
 def _learn_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     committed = cluster.committed.take_prefix(min(index, cluster.committed.last))
     if not node.narrow_logs(lambda log: index <= log.last and log.has_prefix(committed)) and index > node.log.last:
-        raise Violation(COMMIT_QUORUM, node.id, f"it commits entry {index}, which it does not have")
+        raise WrongEvent(COMMIT_QUORUM, node.id, f"it commits entry {index}, which it does not have")
     rules.commit(cluster, node, index, node.term)
 
 

@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
 from kubeproof.conformance.systems.raft.trace.shown_state import get_required_field
 from kubeproof.conformance.systems.raft.trace.starts import explain_unknown_entries
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 
 class RunChecker:
@@ -61,7 +61,7 @@ class RunChecker:
         return self._cluster.not_judged()
 
     def take(self, line: int, event: events.Event) -> None:
-        """Check the next event, which is on `line`. After it raises Violation or CannotBeJudged, the checker is unusable."""
+        """Check the next event, which is on `line`. After it raises WrongEvent or CannotBeJudged, the checker is unusable."""
         self.events += 1
         cluster = self._cluster
         cluster.line = line
@@ -73,7 +73,7 @@ class RunChecker:
                 handler(cluster, node, event)
             elif isinstance(event, events.Start):
                 _start(cluster, event)
-        except Violation as violation:
+        except WrongEvent as violation:
             is_starting = event.actor in cluster.nodes and cluster.nodes[event.actor].starting
             violation.line = line
             violation.event = self.events
@@ -125,7 +125,7 @@ def _list_surviving_logs(node: RunServer, last: int) -> list[Log]:
         log.take_prefix(last) for log in (*node.list_possible_logs(), *reversed(node.taken)) if last <= log.last
     )
     if not prefixes:
-        raise Violation(LOG_MATCHING, node.id, "it restarts with entries that it has never received")
+        raise WrongEvent(LOG_MATCHING, node.id, "it restarts with entries that it has never received")
     logs = [log for log in prefixes if log.has_prefix(node.durable.log)]
     if not logs:
         raise node.durable.explain_lost_entries(min(last, node.durable.log.last - 1))
@@ -182,7 +182,7 @@ def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *
         safety.require_no_other_vote(node, "")
     if state.voters is not None and set(state.voters) != set(node.voters):
         reason = "its configuration is not what the changes that it applied give"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", format_voters(node.voters), format_voters(state.voters))
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters", format_voters(node.voters), format_voters(state.voters))
     if state.voters_outgoing is not None:
         node.outgoing = tuple(sorted(state.voters_outgoing))
     if state.role == "StateLeader":
@@ -192,7 +192,7 @@ def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *
 def _adopt_term(cluster: RunCluster, node: RunServer, term: int) -> None:
     """Without an event of its own, a term rises only to that of a received message."""
     if term > max(node.term, node.heard_term):
-        raise Violation(
+        raise WrongEvent(
             MONOTONE_TERM, node.id, f"it is in term {term}, of which it has not heard", evidence=(node.cite_last_term(),)
         )
     rules.enter_term(cluster, node, term)
@@ -213,7 +213,7 @@ def _become_follower(cluster: RunCluster, node: RunServer, event: events.BecomeF
 def _leave_role(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
     if node.starting:
         reason = "it campaigns before it has loaded what it stored"
-        raise Violation(DURABLE_STATE, node.id, reason, "action", "become_follower", "a campaign")
+        raise WrongEvent(DURABLE_STATE, node.id, reason, "action", "become_follower", "a campaign")
     if node.role == "StateLeader":
         run_steps.append_announced(cluster, node, None if state is None else state.last_index)
     node.role = "StateFollower"
@@ -335,12 +335,12 @@ def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> Non
 def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
     index = event.args.index
     if not index:
-        raise Violation(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first")
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first")
     if node.role == "StateLeader" and index > node.log.last:
         run_steps.append_announced(cluster, node, None)
     try:
         run_steps.observe_commit(cluster, node, index)
-    except Violation as violation:
+    except WrongEvent as violation:
         if violation.property == STATE_MACHINE_SAFETY.id:
             raise
         raise safety.explain_early_apply(node, index, node.cite_last_commit()) from violation
@@ -369,7 +369,7 @@ def _handle_read_served(cluster: RunCluster, node: RunServer, event: events.Read
     cluster.checked.add(READS_ARE_LINEARIZABLE.id)
     if index > cluster.committed.last:
         reason = f"the read {read} is served as of index {index}, which is not committed"
-        raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, evidence=(cluster.cite_last_commit(),))
+        raise WrongEvent(READS_ARE_LINEARIZABLE, node.id, reason, evidence=(cluster.cite_last_commit(),))
     if index < request.least:
         raise safety.explain_stale_read(node, read, request, index)
 

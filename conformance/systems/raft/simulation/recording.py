@@ -12,7 +12,7 @@ from typing import Any
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
-from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation, properties, raft_events
+from kubeproof.conformance.systems.raft.trace import RaftChecker, WrongEvent, properties, raft_events
 
 EVENTS_BETWEEN_LIMITS = 256
 SOURCE = "kubeproof simulate"
@@ -28,7 +28,7 @@ class Recording:
 
     def __init__(self, system: str, options: Mapping[str, Any], limits: Limits, file: LineSink | None) -> None:
         header = Header(system=system, source=SOURCE, options=dict(options))
-        self.violation: Violation | None = None
+        self.violation: WrongEvent | None = None
         self.events = 0
         self.elections = 0
         self.commit = 0
@@ -56,7 +56,7 @@ class Recording:
             self._writer.write(event)
         try:
             self._checker.take(1 + self.events, event)  # the header is line 1
-        except Violation as violation:
+        except WrongEvent as violation:
             self.violation = violation
         if self.violation is not None or (self._events_max is not None and self.events >= self._events_max):
             self._stop()

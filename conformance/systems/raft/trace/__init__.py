@@ -14,6 +14,6 @@ implementation.
 
 from kubeproof.conformance.systems.raft.trace.checker import RaftChecker
 from kubeproof.conformance.systems.raft.trace.properties import PROPERTIES
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
-__all__ = ["PROPERTIES", "CannotBeJudged", "Evidence", "RaftChecker", "Violation"]
+__all__ = ["PROPERTIES", "CannotBeJudged", "Evidence", "RaftChecker", "WrongEvent"]

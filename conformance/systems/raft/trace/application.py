@@ -19,14 +19,14 @@ from kubeproof.conformance.systems.raft.trace.ledger import PendingRead
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, READS_ARE_LINEARIZABLE, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyArgs
-from kubeproof.conformance.systems.raft.trace.violation import Violation
+from kubeproof.conformance.systems.raft.trace.violation import WrongEvent
 
 
 def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
     """Check that an applied entry is committed, is the next one after the last entry or snapshot, and matches the log."""
     index = entry.index
     if not index:
-        raise Violation(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first", "args.index", "at least 1", index)
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first", "args.index", "at least 1", index)
     if index > node.commit:
         raise safety.explain_early_apply(node, index)
     if node.applied is not None and index not in (node.applied + 1, max(node.applied, node.snapshot_index) + 1):
@@ -36,7 +36,7 @@ def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
         reason = "it passes over a membership change that it should apply"
         expected = f"the change of entry {index} applied"
         got = f"that of entry {max(node.applied_changes)}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "args.index", expected, got)
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "args.index", expected, got)
     node.applied = index
     safety.note_applied(cluster, node, index)
 
@@ -48,7 +48,7 @@ def check_served_read(cluster: Cluster, node: Node, read: str, index: int) -> No
         reason = f"the read {read} is served from a state that the node does not have"
         expected = f"at most {max(node.applied, node.snapshot_index)}"
         guard = READ_IS_APPLIED if index > node.commit else None
-        raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", expected, index, guard=guard)
+        raise WrongEvent(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", expected, index, guard=guard)
     if index < request.least:
         raise safety.explain_stale_read(node, read, request, index, _find_broken_guard(cluster, node, request))
 

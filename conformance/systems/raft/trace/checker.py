@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.shown_state import (
     compare_configuration,
     get_required_field,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 Handler = Callable[[Cluster, Node, Any], None]
 
@@ -36,7 +36,7 @@ class RaftChecker:
     `review` is given a violation before it is raised, and raises CannotBeJudged if the trace is what is wrong.
     """
 
-    def __init__(self, options: Mapping[str, Any] | None = None, review: Callable[[Violation], None] = lambda _: None) -> None:
+    def __init__(self, options: Mapping[str, Any] | None = None, review: Callable[[WrongEvent], None] = lambda _: None) -> None:
         self.events = 0
         self._review = review
         self._tells_panics = options is not None
@@ -59,7 +59,7 @@ class RaftChecker:
         return find_unchecked_properties(self._cluster, tells_panics=self._tells_panics)
 
     def take(self, line: int, event: events.Event) -> None:
-        """Check the next event, which is on `line`. After it raises Violation or CannotBeJudged, the checker is unusable."""
+        """Check the next event, which is on `line`. After it raises WrongEvent or CannotBeJudged, the checker is unusable."""
         self.events += 1
         cluster = self._cluster
         cluster.line = line
@@ -77,7 +77,7 @@ class RaftChecker:
             elif isinstance(event, events.Start):
                 cluster.has_restart |= event.actor in cluster.nodes
                 starts.start(cluster, event)
-        except Violation as violation:
+        except WrongEvent as violation:
             violation.line = line
             violation.event = self.events
             self._review(violation)
@@ -94,11 +94,11 @@ def explain_not_started(actor: str) -> CannotBeJudged:
 def _take_ambiguous(cluster: Cluster, node: Node, handler: Handler, event: events.Event) -> None:
     """Apply an event to every state that the node may have after a restart, and keep those that allow it."""
     survivors: list[Node] = []
-    first_violation: Violation | None = None
+    first_violation: WrongEvent | None = None
     for possible in (node, *cluster.alternatives.pop(node.id)):
         try:
             handler(cluster, possible, event)
-        except Violation as violation:
+        except WrongEvent as violation:
             first_violation = first_violation or violation
             continue
         if not any(possible.log == other.log and possible.commit == other.commit for other in survivors):

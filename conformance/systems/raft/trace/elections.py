@@ -2,7 +2,7 @@
 
 For example, a node votes once in a term and only for an up-to-date candidate, and a new leader must have received a quorum of
 votes. `checker` calls these functions when a node changes its role, and `messages` for vote requests and responses. Each raises
-a `Violation`, or else updates the node's reconstructed state.
+a `WrongEvent`, or else updates the node's reconstructed state.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     VOTE_UP_TO_DATE,
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
 
 
 def become_follower(node: Node, term: int) -> None:
@@ -53,7 +53,7 @@ def become_leader(cluster: Cluster, node: Node) -> None:
     safety.require_no_other_leader(cluster, node, node.term)
     if node.role != "StateCandidate":
         reason = "it becomes leader without an election"
-        raise Violation(ELECTION_QUORUM, node.id, reason, "state.role", "StateCandidate", node.role, guard=IS_CANDIDATE)
+        raise WrongEvent(ELECTION_QUORUM, node.id, reason, "state.role", "StateCandidate", node.role, guard=IS_CANDIDATE)
     if broken_guard := node.find_missing_quorum(node.votes, VOTES):
         votes = [Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()]
         raise safety.explain_too_few_votes(node, Membership(node.voters, node.outgoing), tuple(node.votes), votes, broken_guard)
@@ -72,7 +72,7 @@ def send_vote_request(cluster: Cluster, node: Node, message: Message) -> None:
     if expected != got:
         reason = "it requests votes with another last entry than its own"
         field = "message.log_term/index"
-        raise Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, guard=REQUEST_TELLS_OWN_LAST)
+        raise WrongEvent(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, guard=REQUEST_TELLS_OWN_LAST)
     cluster.vote_requests.add((node.id, message.term, message.index, message.log_term))
 
 
@@ -89,7 +89,7 @@ def send_vote(cluster: Cluster, node: Node, message: Message) -> None:
         expected = "a vote request at hand, with the same term, from the node that gets the vote"
         was_requested = any((candidate, term) == (message.to, message.term) for candidate, term, _, _ in cluster.vote_requests)
         guard = None if was_requested else VOTE_REQUESTED
-        raise Violation(MESSAGE_ORIGIN, node.id, reason, "message.to", expected, message.to, guard=guard)
+        raise WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message.to", expected, message.to, guard=guard)
     if node.log.get_last_term() is None:
         # entries from before the trace: their last term is at most that of whoever is granted a vote
         cluster.assumptions += 1

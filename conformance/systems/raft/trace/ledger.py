@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, create_empty_log, new_tuple
 from kubeproof.conformance.systems.raft.trace.node import Replica, Voters
 from kubeproof.conformance.systems.raft.trace.properties import LEADER_COMPLETENESS, STATE_MACHINE_SAFETY
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 
 class Membership(NamedTuple):
@@ -95,7 +95,7 @@ class Ledger:
             return self.committed.take_prefix(index)
         if self.reigns or self.committed.segment not in (self.empty.segment, self._origin):
             reason = "a node starts from a snapshot of entries that were never committed"
-            raise Violation(STATE_MACHINE_SAFETY, node, reason, "state.commit", f"at most {self.committed.last}", index)
+            raise WrongEvent(STATE_MACHINE_SAFETY, node, reason, "state.commit", f"at most {self.committed.last}", index)
         self._committed_in = [CommittedIn(0, index, self.line, "before the trace")]
         self.committed = self.build_initial_log(index)
         return self.committed
@@ -172,13 +172,13 @@ class Ledger:
             got = f"other entries, or last index {reign.elected.last}"
             evidence = (reign.cite_election(), _cite_commit(by))
             expected = f"entry {committed.last} of term {committed.get_last_term()}"
-            raise Violation(LEADER_COMPLETENESS, reign.leader, reason, "log", expected, got, evidence)
+            raise WrongEvent(LEADER_COMPLETENESS, reign.leader, reason, "log", expected, got, evidence)
 
-    def _explain_different_entries(self, node: Replica, log: Log, field: str) -> Violation:
+    def _explain_different_entries(self, node: Replica, log: Log, field: str) -> WrongEvent:
         index = min(log.last, self.committed.last)
         expected, got = (f"entry {index} of term {side.take_prefix(index).get_last_term()}" for side in (self.committed, log))
         reason = "it takes entries for committed that differ from those committed elsewhere"
-        return Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.cite_last_commit(),))
+        return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.cite_last_commit(),))
 
 
 def _cite_commit(by: CommittedIn) -> Evidence:

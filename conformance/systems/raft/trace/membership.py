@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.raft.trace.log_trie import Change
 from kubeproof.conformance.systems.raft.trace.node import Node, Voters, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, DURABLE_STATE, ONE_CHANGE_AT_A_TIME
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 # Each change whose effect no event has revealed multiplies the number of possible memberships.
 _MOST_POSSIBLE_MEMBERSHIPS = 1 << 10
@@ -113,11 +113,11 @@ def _list_possible_outgoing(voters: Voters, outgoing: Voters) -> tuple[Voters, .
     return ((), outgoing or voters)
 
 
-def _explain_unexpected_change(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -> Violation:
+def _explain_unexpected_change(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -> WrongEvent:
     if changes:
         index, change = changes[0]
         reason = f"it applies another change than the next committed one, entry {index}"
-        return Violation(
+        return WrongEvent(
             CONFIG_CHANGE,
             node.id,
             reason,
@@ -131,7 +131,7 @@ def _explain_unexpected_change(node: Node, voters: Voters, changes: list[tuple[i
     expected = f"no change of {format_voters(node.voters)}"
     got = format_voters(voters)
     guard = APPLIES_COMMITTED if later and are_same_voters(voters, apply_to_voters(node.voters, later[0][1])) else None
-    return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, got, guard=guard)
+    return WrongEvent(CONFIG_CHANGE, node.id, reason, "args.voters", expected, got, guard=guard)
 
 
 def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
@@ -142,7 +142,7 @@ def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
     if not positions:
         expected = " or ".join(format_voters(node.voters, option) for option in dict.fromkeys(option for _, option in options))
         reason = "it is in a joint configuration that no committed change gives"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, format_voters(node.voters, outgoing))
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, format_voters(node.voters, outgoing))
     node.outgoing = outgoing
     node.applied_changes = positions
     # The entries of the bootstrap are exempt, since all its peers take effect together.
@@ -156,7 +156,7 @@ def _require_agreement(cluster: Cluster, node: Node) -> None:
     known = cluster.memberships.setdefault(entry, own)
     if known != own:
         reason = f"the change at index {entry.last} has another effect than elsewhere"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", format_voters(*known), format_voters(*own))
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters", format_voters(*known), format_voters(*own))
 
 
 def _build_membership(voters: Voters, outgoing: Voters) -> Membership:
@@ -226,7 +226,7 @@ def start_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> Non
     length = event.state.last_index
     if length != (cluster.peer_count or length):
         reason = "it starts with another list of peers than the others"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.last_index", cluster.peer_count, length)
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.last_index", cluster.peer_count, length)
     if length > _MOST_PEERS:
         raise CannotBeJudged(f"state.last_index: expected a bootstrap of at most {_MOST_PEERS} peers, got {length}")
     node.peers_to_add = cluster.peer_count = length
@@ -245,7 +245,7 @@ def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     expected = cluster.peers[at : at + 1] if at < len(cluster.peers) else added[:1]
     if added != expected or len(voters) != at + 1:
         reason = "it starts with another list of peers than the others"
-        raise Violation(
+        raise WrongEvent(
             CONFIG_CHANGE, node.id, reason, "args.voters", format_voters((*node.voters, *expected)), format_voters(voters)
         )
     if at == len(cluster.peers):
@@ -285,7 +285,7 @@ def _match_stored_membership(cluster: Cluster, node: Node, voters: Voters, posit
         expected = " or ".join(format_voters(*members) for _, members in possible)
         reason = "it starts with a membership that no committed change gives"
         guard = RESTART_IS_COMMITTED if node.starting and node.storage.begun else None
-        raise Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, format_voters(voters), guard=guard)
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "args.voters", expected, format_voters(voters), guard=guard)
     return fitting
 
 
@@ -297,10 +297,10 @@ def require_may_campaign(node: Node) -> None:
     if node.starting:
         reason = "it campaigns before it has loaded what it stored"
         expected = "become_follower with the stored term, vote and commit index"
-        raise Violation(DURABLE_STATE, node.id, reason, "action", expected, "a campaign")
+        raise WrongEvent(DURABLE_STATE, node.id, reason, "action", expected, "a campaign")
     if node.id not in node.voters and node.id not in node.outgoing:
         reason = "it campaigns without being a voter"
-        raise Violation(
+        raise WrongEvent(
             CONFIG_CHANGE,
             node.id,
             reason,
@@ -313,7 +313,7 @@ def require_may_campaign(node: Node) -> None:
         reason = "it campaigns with a committed membership change that it has not applied"
         expected = f"entry {last} applied"
         got = f"the membership of entry {max(node.applied_changes)}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got, guard=NO_UNAPPLIED_CHANGE)
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got, guard=NO_UNAPPLIED_CHANGE)
 
 
 def classify_proposal(change: ChangeConfArgs) -> ProposalGuards:
@@ -332,4 +332,4 @@ def require_one_at_a_time(cluster: Cluster, node: Node, guard: Guard) -> None:
         reason = "it takes a membership change while another one is not applied"
         expected = f"entry {last} applied first"
         got = "a further change"
-        raise Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, "args.changes", expected, got, guard=guard)
+        raise WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason, "args.changes", expected, got, guard=guard)

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.raft.trace.etcd_raft import EtcdRaftReader
 from kubeproof.conformance.systems.raft.trace.raft_events import Event, Message, Receive, Send
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
 from kubeproof.conformance.systems.raft.trace.times import Times
-from kubeproof.conformance.systems.raft.trace.violation import Violation
+from kubeproof.conformance.systems.raft.trace.violation import WrongEvent
 
 EVENTS_IN_BLOCK = 512
 
@@ -31,7 +31,7 @@ def open_merged(recordings: Sequence[Recording]) -> OpenedTrace:
     return OpenedTrace(traces, RaftChecker(review=partial(_review, [reader.times for _, reader in traces.files])), traces.locate)
 
 
-def _review(times: Sequence[Times], violation: Violation) -> None:
+def _review(times: Sequence[Times], violation: WrongEvent) -> None:
     for of_file in times:
         of_file.review_gaps(violation)
 

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, L
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
 from kubeproof.conformance.systems.raft.trace.stable_storage import Restart
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 _FROM_LEADER = frozenset({"MsgApp", "MsgHeartbeat", "MsgSnap"})
 # These leave after the write that they promise.
@@ -50,12 +50,12 @@ def send(cluster: Cluster, node: Node, message: Message) -> None:
     if kind not in _EXCHANGED:
         return
     if message.from_ != node.id:
-        raise Violation(MESSAGE_ORIGIN, node.id, "it sends in another node's name", "message.from", node.id, message.from_)
+        raise WrongEvent(MESSAGE_ORIGIN, node.id, "it sends in another node's name", "message.from", node.id, message.from_)
     if message.term != node.term and kind in _OF_OWN_TERM:
         broken = LEADER_ONLY if kind in _FROM_LEADER else MONOTONE_TERM
         reason = "it sends in another term than its own"
         guard = None if message.reject else IN_OWN_TERM.get(kind)
-        raise Violation(broken, node.id, reason, "message.term", node.term, message.term, guard=guard)
+        raise WrongEvent(broken, node.id, reason, "message.term", node.term, message.term, guard=guard)
     rule = _ON_SEND.get(kind)
     if rule is not None:
         rule(cluster, node, message)
@@ -76,7 +76,7 @@ def receive(cluster: Cluster, node: Node, message: Message) -> None:
     cluster.has_delivery = True
     if message.to != node.id:
         reason = "it receives a message that is addressed to another node"
-        raise Violation(MESSAGE_ORIGIN, node.id, reason, "message.to", node.id, message.to, guard=IS_ADDRESSED.get(kind))
+        raise WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message.to", node.id, message.to, guard=IS_ADDRESSED.get(kind))
     ready = cluster.sent.get(fingerprint(message))
     if ready is None and not replication.is_newer_snapshot(cluster, message):
         raise _explain_never_sent(cluster, node, message)
@@ -103,15 +103,15 @@ def _confirm(cluster: Cluster, response: Message, ready: int) -> None:
         raise _explain_broken_promise(node, restart, None if response.reject else WAS_WRITTEN.get(response.type))
 
 
-def _explain_broken_promise(node: Node, restart: Restart, guard: Guard | None) -> Violation:
+def _explain_broken_promise(node: Node, restart: Restart, guard: Guard | None) -> WrongEvent:
     reason = f"node {node.id} sent this response before a restart, which lost what the response acknowledges"
     evidence = (Evidence(restart.line, f"node {node.id} has restarted without it"),)
     expected = "no response before its write"
     got = "one that a crash undid"
-    return Violation(DURABLE_STATE, node.id, reason, "message", expected, got, evidence, guard)
+    return WrongEvent(DURABLE_STATE, node.id, reason, "message", expected, got, evidence, guard)
 
 
-def _explain_never_sent(cluster: Cluster, node: Node, message: Message) -> Violation:
+def _explain_never_sent(cluster: Cluster, node: Node, message: Message) -> WrongEvent:
     if message.from_ not in cluster.nodes:
         raise CannotBeJudged(
             f"message.from: node {node.id} receives a {message.type} from node {message.from_}, which has no event before; "
@@ -121,11 +121,11 @@ def _explain_never_sent(cluster: Cluster, node: Node, message: Message) -> Viola
     guard = _find_unsent_guard(cluster, message)
     if (last := cluster.last_sent.get((message.type, message.from_, message.to))) is None:
         expected = "nothing, none of this kind was sent"
-        return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), guard=guard)
+        return WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), guard=guard)
     line, sent = last
     expected = f"a message that was sent; the last was {_describe_message(sent)}"
     evidence = (Evidence(line, f"node {message.from_} sends {_describe_message(sent)} to node {message.to}"),)
-    return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), evidence, guard)
+    return WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), evidence, guard)
 
 
 def _find_unsent_guard(cluster: Cluster, message: Message) -> Guard | None:

@@ -1,6 +1,6 @@
 """The list of safety properties that `kubeproof check` reports for a Raft trace, each with its id, statement and source.
 
-This module only names them. The rules in trace/, paper/ and facts/ check them, and refer to one in each `Violation`.
+This module only names them. The rules in trace/, paper/ and facts/ check them, and refer to one in each `WrongEvent`.
 """
 
 from __future__ import annotations

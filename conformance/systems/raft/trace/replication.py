@@ -47,7 +47,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     STATE_MACHINE_SAFETY,
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs, Event, Message
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
 
 # ---- the leader's log
 
@@ -80,7 +80,7 @@ def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
         reason = "the leader's log does not grow by what it announced"
         expected = f"{first - 1 + entries} to {first + entries + changes}"
         guard = NEXT_INDEX if last < node.log.last else None
-        raise Violation(LEADER_APPEND_ONLY, node.id, reason, "state.last_index", expected, last, guard=guard)
+        raise WrongEvent(LEADER_APPEND_ONLY, node.id, reason, "state.last_index", expected, last, guard=guard)
     if grown != entries + changes:
         cluster.assumptions += 1
     kept_changes = node.announced_changes[max(0, entries + changes - grown) :]
@@ -112,7 +112,7 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
     if last > node.log.last:
         reason = "it sends entries that it does not have"
         guard = APPEND_HAS_ENTRIES if last > message.index else APPEND_HAS_PREVIOUS
-        raise Violation(LOG_MATCHING, node.id, reason, "message.entries", f"up to {node.log.last}", last, guard=guard)
+        raise WrongEvent(LOG_MATCHING, node.id, reason, "message.entries", f"up to {node.log.last}", last, guard=guard)
     previous = node.log.take_prefix(message.index)
     term = previous.get_last_term()
     if term is None:
@@ -120,13 +120,13 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
         previous.segment.learn_term(message.index, message.log_term)
     elif term != message.log_term:
         reason = "it names a false previous term"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.log_term", term, message.log_term, guard=APPEND_HAS_PREVIOUS)
+        raise WrongEvent(LOG_MATCHING, node.id, reason, "message.log_term", term, message.log_term, guard=APPEND_HAS_PREVIOUS)
     if message.entries:
         require_own_entries(node, node.log, message)
     if message.commit > node.commit:
         reason = "it sends a commit index beyond its own commit index"
         expected = f"at most {node.commit}"
-        raise Violation(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, guard=APPEND_TELLS_COMMIT)
+        raise WrongEvent(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, guard=APPEND_TELLS_COMMIT)
 
 
 def compute_last_index(message: Message) -> int:
@@ -143,7 +143,7 @@ def require_own_entries(node: Replica, log: Log, message: Message) -> None:
             expected = f"{own.get_last_term()}/{own.segment.get_payload(index)}"
             field = f"message.entries, index {index}"
             got = f"{entry.term}/{entry.payload}"
-            raise Violation(LOG_MATCHING, node.id, reason, field, expected, got, guard=APPEND_HAS_ENTRIES)
+            raise WrongEvent(LOG_MATCHING, node.id, reason, field, expected, got, guard=APPEND_HAS_ENTRIES)
 
 
 def send_heartbeat(cluster: Cluster, node: Node, message: Message) -> None:
@@ -155,7 +155,7 @@ def send_heartbeat(cluster: Cluster, node: Node, message: Message) -> None:
         reason = "a heartbeat commits more than its receiver has acknowledged and its sender has committed"
         expected = f"at most {min(matched, node.commit)}"
         guard = HEARTBEAT_TELLS_COMMIT if message.commit > node.commit else HEARTBEAT_WITHIN_MATCH
-        raise Violation(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, (known,), guard)
+        raise WrongEvent(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, (known,), guard)
 
 
 def is_newer_snapshot(cluster: Cluster, message: Message) -> bool:
@@ -176,7 +176,7 @@ def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
         reason = "a snapshot covers entries that are not committed"
         field = "message.snapshot.index"
         expected = f"at most {node.commit}"
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, index, guard=SNAPSHOT_IS_COMMITTED)
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, field, expected, index, guard=SNAPSHOT_IS_COMMITTED)
     link = message.from_, message.to, message.term
     cluster.sent_snapshots[link] = min(index, cluster.sent_snapshots.get(link, index))
 
@@ -284,7 +284,7 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
         reason = "it acknowledges entries in a term without a leader"
         evidence = (_cite_request(node),)
         expected = "a term with a leader"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
+        raise WrongEvent(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
     leader_log = node.log if message.to == node.id else cluster.get_leader_log(message.term)
     index = message.index
     if index > node.log.last or index > leader_log.last:
@@ -294,13 +294,13 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
             reason = "it acknowledges entries that it does not have"
             guard = ACKNOWLEDGES_OWN_ENTRY
         expected = f"at most {min(node.log.last, leader_log.last)}"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_cite_request(node),), guard)
+        raise WrongEvent(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_cite_request(node),), guard)
     if node.log.take_prefix(index) != leader_log.take_prefix(index):
         reason = "it acknowledges entries that differ from the leader's"
         expected = f"the leader's entry {index} of term {leader_log.take_prefix(index).get_last_term()}"
         got = f"its own of term {node.log.take_prefix(index).get_last_term()}"
         evidence = (_cite_request(node),)
-        raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, got, evidence, ACKNOWLEDGES_OWN_ENTRY)
+        raise WrongEvent(LOG_MATCHING, node.id, reason, "message.index", expected, got, evidence, ACKNOWLEDGES_OWN_ENTRY)
 
 
 def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
@@ -308,7 +308,7 @@ def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
     term = message.log_term
     if hint > node.log.last:
         reason = "it names an entry that it does not have"
-        raise Violation(
+        raise WrongEvent(
             LOG_MATCHING, node.id, reason, "message.reject_hint", f"at most {node.log.last}", hint, (_cite_request(node),)
         )
     own = node.log.take_prefix(hint)
@@ -316,7 +316,7 @@ def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
         cluster.assumptions += 1
     elif term not in (0, own.get_last_term()):
         reason = f"it names a false term of its entry {hint}"
-        raise Violation(LOG_MATCHING, node.id, reason, "message.log_term", own.get_last_term(), term, (_cite_request(node),))
+        raise WrongEvent(LOG_MATCHING, node.id, reason, "message.log_term", own.get_last_term(), term, (_cite_request(node),))
 
 
 def _cite_request(node: Node) -> Evidence | None:

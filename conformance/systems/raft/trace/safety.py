@@ -4,8 +4,8 @@ The checkers differ in how they learn what a node has done: trace/ predicts it f
 messages, and facts/ reads it from state changes. They all call these functions, so that a rule and its error message exist
 once.
 
-A `require_` function raises a `Violation` if its rule is broken. Where each checker has to test the condition in its own way,
-the function here only builds the `Violation`.
+A `require_` function raises a `WrongEvent` if its rule is broken. Where each checker has to test the condition in its own way,
+the function here only builds the `WrongEvent`.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     STATE_MACHINE_SAFETY,
     VOTE_UP_TO_DATE,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 # ---- terms and votes
 
@@ -39,7 +39,7 @@ def require_term_not_older(node: Replica, term: int, since: Evidence | None = No
     if term < node.term:
         reason = "it becomes follower of an older term"
         expected = f"at least {node.term}"
-        raise Violation(MONOTONE_TERM, node.id, reason, "state.term", expected, term, (since,), guards.NEWER_TERM)
+        raise WrongEvent(MONOTONE_TERM, node.id, reason, "state.term", expected, term, (since,), guards.NEWER_TERM)
 
 
 def require_newer_term(node: Replica, term: int) -> None:
@@ -47,7 +47,7 @@ def require_newer_term(node: Replica, term: int) -> None:
     if term <= node.term:
         reason = "it campaigns in a term that is not newer"
         expected = node.term + 1
-        raise Violation(MONOTONE_TERM, node.id, reason, "state.term", expected, term, guard=guards.CAMPAIGN_IN_NEWER_TERM)
+        raise WrongEvent(MONOTONE_TERM, node.id, reason, "state.term", expected, term, guard=guards.CAMPAIGN_IN_NEWER_TERM)
 
 
 def require_no_other_vote(node: Replica, candidate: str) -> None:
@@ -57,7 +57,7 @@ def require_no_other_vote(node: Replica, candidate: str) -> None:
         reason = f"it {action} in term {node.term} after it has voted for node {node.vote}"
         evidence = (node.cite_last_vote(),)
         guard = guards.VOTED_FOR_NO_OTHER
-        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
+        raise WrongEvent(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
 
 
 def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evidence) -> None:
@@ -65,7 +65,7 @@ def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evi
     first, other = ledger.votes.setdefault((term, voter), (candidate, where))
     if first != candidate:
         reason = f"node {voter} has voted for two candidates in term {term}: node {first} and node {candidate}"
-        raise Violation(ONE_VOTE_PER_TERM, voter, reason, "message.to", first, candidate, (other,), guards.VOTED_FOR_NO_OTHER)
+        raise WrongEvent(ONE_VOTE_PER_TERM, voter, reason, "message.to", first, candidate, (other,), guards.VOTED_FOR_NO_OTHER)
 
 
 def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
@@ -74,13 +74,13 @@ def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
     return own is None or (last_term, last_index) >= (own, log.last)
 
 
-def explain_outdated_candidate(node: Replica, last_term: int, last_index: int, request: Evidence) -> Violation:
+def explain_outdated_candidate(node: Replica, last_term: int, last_index: int, request: Evidence) -> WrongEvent:
     """Return the violation for a vote for a candidate with this last entry, which is not up to date."""
     reason = "it votes for a candidate whose log is behind its own"
     expected = f"at least {node.log.get_last_term()}/{node.log.last}"
     got = f"{last_term}/{last_index}"
     field = "last term/index of the candidate"
-    return Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, (request,), guards.UP_TO_DATE)
+    return WrongEvent(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, (request,), guards.UP_TO_DATE)
 
 
 # ---- leaders
@@ -93,16 +93,16 @@ def require_no_other_leader(ledger: Ledger, node: Replica, term: int) -> None:
         reason = f"a second node becomes leader of term {term}"
         evidence = (earlier.cite_election(),)
         guard = node.find_missing_quorum(node.votes, guards.VOTES)
-        raise Violation(ELECTION_SAFETY, node.id, reason, "actor", earlier.leader, node.id, evidence, guard)
+        raise WrongEvent(ELECTION_SAFETY, node.id, reason, "actor", earlier.leader, node.id, evidence, guard)
 
 
 def explain_too_few_votes(
     node: Replica, members: Membership, voters: tuple[str, ...], votes: Iterable[Evidence], guard: Guard | None = None
-) -> Violation:
+) -> WrongEvent:
     """Return the violation for a leader whose voters are no quorum of the members."""
     reason = "it becomes leader without a quorum of votes"
     expected = f"votes of a majority of {format_voters(*members)}"
-    return Violation(ELECTION_QUORUM, node.id, reason, "votes", expected, format_voters(voters), votes, guard)
+    return WrongEvent(ELECTION_QUORUM, node.id, reason, "votes", expected, format_voters(voters), votes, guard)
 
 
 def start_leadership(ledger: Ledger, node: Replica) -> None:
@@ -121,7 +121,7 @@ def require_leader(ledger: Ledger, node: Replica, what: str, guard: Guard | None
         reason = f"it {what} without being leader"
         reign = ledger.reigns.get(node.term)
         was_elected = reign is not None and reign.leader == node.id  # for models/raft.py it is leader until the term ends
-        raise Violation(
+        raise WrongEvent(
             LEADER_ONLY, node.id, reason, "state.role", "StateLeader", node.role, guard=None if was_elected else guard
         )
 
@@ -139,17 +139,17 @@ def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evid
     if index > node.log.last:
         reason = "it commits entries that it does not have"
         expected = f"at most {node.log.last}"
-        raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.COMMITS_OWN_ENTRY)
+        raise WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.COMMITS_OWN_ENTRY)
     if node.log.take_prefix(index).get_last_term() != node.term:
         raise explain_older_term_commit(node, index, evidence)
 
 
-def explain_older_term_commit(node: Replica, index: int, evidence: Iterable[Evidence | None]) -> Violation:
+def explain_older_term_commit(node: Replica, index: int, evidence: Iterable[Evidence | None]) -> WrongEvent:
     """Return the violation for a leader that commits an entry of an older term without a later one of its own."""
     entry_term = node.log.take_prefix(index).get_last_term()
     reason = f"a leader commits an entry of an older term by counting (entry {index} of term {entry_term})"
     expected = f"{node.commit}, or an entry of term {node.term}"
-    return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.ENTRY_OF_OWN_TERM)
+    return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.ENTRY_OF_OWN_TERM)
 
 
 def explain_too_few_holders(
@@ -159,29 +159,29 @@ def explain_too_few_holders(
     holders: Collection[str],
     evidence: Iterable[Evidence | None],
     guard: Guard | None = None,
-) -> Violation:
+) -> WrongEvent:
     """Return the violation for the commit of an entry that no quorum of the members has."""
     reason = f"entry {index} is held by {format_voters(tuple(sorted(holders)))} only"
     expected = f"{node.commit}, without a majority of {format_voters(*members)}"
-    return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
+    return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
 
 
 # ---- the state machine
 
 
-def explain_early_apply(node: Replica, index: int, since: Evidence | None = None) -> Violation:
+def explain_early_apply(node: Replica, index: int, since: Evidence | None = None) -> WrongEvent:
     """Return the violation for an entry that is applied before it is committed."""
     reason = "it applies an entry that it does not know to be committed"
     expected = f"at most {node.commit}"
-    return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
+    return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
 
 
-def explain_apply_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> Violation:
+def explain_apply_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> WrongEvent:
     """Return the violation for an applied entry that follows none of the indexes in `after`."""
     reason = "it does not apply entries in order"
     expected = " or ".join(str(previous + 1) for previous in sorted(after))
     guard = guards.APPLIES_FORWARD if index < min(after) else None
-    return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
+    return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
 
 
 def require_own_entry(node: Replica, index: int, term: int | None, payload: str | None, since: Evidence | None = None) -> Log:
@@ -192,7 +192,7 @@ def require_own_entry(node: Replica, index: int, term: int | None, payload: str 
         expected = f"{own.get_last_term()}/{own.segment.get_payload(index)}"
         got = f"{term}/{payload}"
         guard = guards.APPLIES_COMMITTED
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, got, (since,), guard)
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, got, (since,), guard)
     return own
 
 
@@ -219,13 +219,13 @@ def take_read(ledger: Ledger, read: str) -> PendingRead:
     return ledger.reads.pop(read)
 
 
-def explain_stale_read(node: Replica, read: str, request: PendingRead, index: int, guard: Guard | None = None) -> Violation:
+def explain_stale_read(node: Replica, read: str, request: PendingRead, index: int, guard: Guard | None = None) -> WrongEvent:
     """Return the violation for a read that is served as of a lower index than it must observe."""
     reason = f"the read {read} does not observe what had been applied when it was requested"
     evidence = (request.applied, Evidence(request.line, f"the read {read} is requested"))
-    return Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {request.least}", index, evidence, guard)
+    return WrongEvent(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {request.least}", index, evidence, guard)
 
 
-def explain_panic(node: Replica, reason: str) -> Violation:
+def explain_panic(node: Replica, reason: str) -> WrongEvent:
     """Return the violation for a node that has panicked."""
-    return Violation(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", reason)
+    return WrongEvent(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", reason)

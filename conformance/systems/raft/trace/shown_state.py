@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     Property,
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import Event, Send, State
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 
 def get_required_field(state: State | None, field: str, event: str) -> int:
@@ -90,26 +90,26 @@ def _check_differences(cluster: Cluster, node: Node, state: State) -> None:
     if state.term not in (None, node.term):
         reason = "its term is not what the events before give"
         guard = NEWER_TERM if state.term is not None and state.term < node.term else None
-        raise Violation(MONOTONE_TERM, node.id, reason, "state.term", node.term, state.term, guard=guard)
+        raise WrongEvent(MONOTONE_TERM, node.id, reason, "state.term", node.term, state.term, guard=guard)
     if state.vote not in (None, node.vote):
         reason = f"its vote in term {node.term} is not the one it cast"
         expected = node.vote or "none"
         got = state.vote or "none"
         guard = VOTED_FOR_NO_OTHER if node.vote and state.vote else None
-        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, got, (node.cite_last_vote(),), guard)
+        raise WrongEvent(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, got, (node.cite_last_vote(),), guard)
     if state.last_index is not None and state.last_index != node.log.last:
         broken, guard = _classify_wrong_log(cluster, node, state.last_index)
         reason = "its log is not what the events before give"
-        raise Violation(broken, node.id, reason, "state.last_index", node.log.last, state.last_index, guard=guard)
+        raise WrongEvent(broken, node.id, reason, "state.last_index", node.log.last, state.last_index, guard=guard)
     if state.commit is not None and state.commit != node.commit:
         broken, guard = _classify_wrong_commit(node, state.commit)
         reason = "its commit index is not what the events before give"
-        raise Violation(broken, node.id, reason, "state.commit", node.commit, state.commit, guard=guard)
+        raise WrongEvent(broken, node.id, reason, "state.commit", node.commit, state.commit, guard=guard)
     compare_configuration(cluster, node, state)
     if state.role not in (None, node.role):
         if state.role != "StatePreCandidate" or node.role == "StateLeader":
             reason = "its role is not what the events before give"
-            raise Violation(LEADER_ONLY, node.id, reason, "state.role", node.role, state.role)
+            raise WrongEvent(LEADER_ONLY, node.id, reason, "state.role", node.role, state.role)
         cluster.assumptions += 1  # Some traces have no event for becoming pre-candidate.
         node.role = "StatePreCandidate"
 
@@ -135,7 +135,7 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
         if not membership.are_same_voters(state.voters, node.voters):
             expected = format_voters(node.voters)
             got = format_voters(state.voters)
-            raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got)
+            raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got)
         node.voters = state.voters
     outgoing = state.voters_outgoing
     if outgoing is None:
@@ -145,4 +145,4 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
     elif not membership.are_same_voters(outgoing, node.outgoing):
         expected = format_voters(node.voters, node.outgoing)
         got = format_voters(node.voters, outgoing)
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, got)
+        raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, got)

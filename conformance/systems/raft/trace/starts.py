@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.raft_events import Start, State
 from kubeproof.conformance.systems.raft.trace.shown_state import compare, get_required_field
 from kubeproof.conformance.systems.raft.trace.stable_storage import StableStorage, Survivor
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 
 def start(cluster: Cluster, event: Start) -> None:
@@ -76,7 +76,7 @@ def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None
         reason = "after a start its commit index is beyond its log or before its snapshot"
         expected = f"{node.commit} to {node.log.last}"
         guard = RESTARTS_WITHIN_LOG if commit > node.log.last else RESTARTS_BEHIND_SNAPSHOT
-        raise Violation(DURABLE_STATE, node.id, reason, "state.commit", expected, f"commit index {commit}", guard=guard)
+        raise WrongEvent(DURABLE_STATE, node.id, reason, "state.commit", expected, f"commit index {commit}", guard=guard)
     if vote is None:
         vote = possible[0][1].written.vote
     _fork_alternatives(cluster, node, possible, term, vote, commit)
@@ -96,13 +96,13 @@ def _fork_alternatives(
     node.other_disks = []
     nodes = [node, *(node.copy() for _ in range(1, len(disks)))]
     fitting = []
-    failed: Violation | None = None
+    failed: WrongEvent | None = None
     for alternative, (log, disk) in zip(nodes, disks.items(), strict=True):
         alternative.log = log
         alternative.commit = commit
         try:
             cluster.commit(alternative, commit, term)
-        except Violation as violation:
+        except WrongEvent as violation:
             failed = violation
             continue
         alternative.storage = disk.copy()
@@ -116,11 +116,11 @@ def _fork_alternatives(
         cluster.alternatives[node.id] = fitting[1:]
 
 
-def _explain_lost_state(node: Node, field: str, got: object) -> Violation:
+def _explain_lost_state(node: Node, field: str, got: object) -> WrongEvent:
     stored = node.storage.get_confirmed()
     last = f"{stored.log.get_last_term()}/{stored.log.last}"
     expected = f"at least term {stored.term}, vote {stored.vote or 'none'}, last entry {last}"
     reason = "after a restart it lacks state stored before one of its responses was delivered"
     what = f"a response of node {node.id} arrives, so the state that it acknowledges must be on disk"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
-    return Violation(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))
+    return WrongEvent(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))

@@ -14,7 +14,7 @@ from datetime import datetime
 from itertools import pairwise
 from math import isnan, nan
 
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 # zap's default for production, and etcd's: of each second the first hundred lines with the same text, then every hundredth.
 SAMPLED_FIRST = 100
@@ -37,7 +37,7 @@ class Times:
         self._times.append(time if type(time) is float and time < 1e11 else parse_timestamp(time))
         self._lines.append(line)
 
-    def review(self, violation: Violation) -> None:
+    def review(self, violation: WrongEvent) -> None:
         """Raise CannotBeJudged if the events before a violation are out of order or incomplete."""
         count = bisect_right(self._lines, violation.line)
         # What comes too early may be the event itself: the next one shows it.
@@ -49,7 +49,7 @@ class Times:
                 )
         self.review_gaps(violation, count)
 
-    def review_gaps(self, violation: Violation, count: int | None = None) -> None:
+    def review_gaps(self, violation: WrongEvent, count: int | None = None) -> None:
         """Raise CannotBeJudged if the logger has dropped some of the first `count` events, all if not given."""
         try:
             first = find_sampling_gap(self._times)

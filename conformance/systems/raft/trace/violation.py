@@ -1,6 +1,6 @@
 """The exception by which the Raft trace checkers reject an event, and its wording for users.
 
-A `Violation` names the broken property, the node, and the expected and actual value. Its `Evidence` cites the earlier lines
+A `WrongEvent` names the broken property, the node, and the expected and actual value. Its `Evidence` cites the earlier lines
 that make the event wrong, such as the first vote when a node votes twice. If the trace is at fault instead of the
 implementation, the checkers raise `CannotBeJudged`.
 """
@@ -18,7 +18,7 @@ from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
 from kubeproof.conformance.systems.raft.trace.properties import Property
 
-__all__ = ["CannotBeJudged", "Evidence", "Violation", "shortened"]
+__all__ = ["CannotBeJudged", "Evidence", "WrongEvent", "shortened"]
 
 
 class Evidence(NamedTuple):
@@ -28,7 +28,7 @@ class Evidence(NamedTuple):
     what: str
 
 
-class Violation(Rejected):
+class WrongEvent(Rejected):
     """Raised when the current event breaks a property.
 
     `reason` says briefly what is wrong. `field` is the event's field that reveals it, with the `expected` and the `seen` value.

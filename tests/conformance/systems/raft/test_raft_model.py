@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_state
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
-from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation, raft_events
+from kubeproof.conformance.systems.raft.trace import RaftChecker, WrongEvent, raft_events
 from kubeproof.impl.raft.types import Message, MessageType, StateType
 
 CAMPAIGN, RESTART = Event("campaign"), Event("restart", costs="crashes")
@@ -145,7 +145,7 @@ def test_a_counterexample_is_a_run_that_the_checker_rejects(model: Model, found:
     assert broken.value.property.id == found
     _, way = shortest(model, Limits())
     assert model.record is not None
-    with pytest.raises(Violation) as violation:
+    with pytest.raises(WrongEvent) as violation:
         check(cast(list[raft_events.Event], model.record([action for action, _ in way])))
     assert violation.value.property == rejected_as
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from kubeproof.conformance.systems.raft.paper import RunChecker
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
-from kubeproof.conformance.systems.raft.trace import Violation
+from kubeproof.conformance.systems.raft.trace import WrongEvent
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.raft_events import Event
 from tests.conformance.systems.raft.facts.reference import printing_facts
@@ -33,7 +33,7 @@ def holds_by_the_paper(run: list[Event], options: dict[str, object] | None = Non
     try:
         for line, event in enumerate(run, 1):
             checker.take(line, event)
-    except Violation:
+    except WrongEvent:
         return False
     return True
 

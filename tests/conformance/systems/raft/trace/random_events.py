@@ -6,7 +6,7 @@ import random
 from collections.abc import Callable
 from typing import Any, get_args
 
-from kubeproof.conformance.systems.raft.trace import CannotBeJudged, RaftChecker, Violation
+from kubeproof.conformance.systems.raft.trace import CannotBeJudged, RaftChecker, WrongEvent
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 
 NODES = ("1", "2", "3")
@@ -30,7 +30,7 @@ class Script:
             event = todo.pop(0) if todo else self.next()
             try:
                 self.checker.take(len(self.accepted) + 1, event)
-            except (Violation, CannotBeJudged) as rejection:
+            except (WrongEvent, CannotBeJudged) as rejection:
                 assert str(rejection)
                 self.checker = RaftChecker()
                 for line, accepted in enumerate(self.accepted, 1):

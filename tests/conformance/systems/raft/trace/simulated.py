@@ -9,7 +9,7 @@ from typing import Any
 from kubeproof.conformance.systems.raft.simulation.plan import Plan
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.registry import Bug, inject_bugs
-from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation
+from kubeproof.conformance.systems.raft.trace import RaftChecker, WrongEvent
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.impl.cluster.client import Client
 from kubeproof.impl.cluster.cluster import Cluster
@@ -49,12 +49,12 @@ def scheduled_run(fault: Bug, *, on: bool) -> list[events.Event]:
     return run
 
 
-def first_violation(run: list[events.Event], options: Mapping[str, Any] | None = None) -> Violation | None:
+def first_violation(run: list[events.Event], options: Mapping[str, Any] | None = None) -> WrongEvent | None:
     """What the Raft checker finds; its `event` counts from 1. `options` are those of the Run's header."""
     checker = RaftChecker(options)
     try:
         for line, event in enumerate(run, 1):
             checker.take(line, event)
-    except Violation as violation:
+    except WrongEvent as violation:
         return violation
     return None

@@ -16,7 +16,7 @@ from msgspec import json as msgspec_json
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.raft.trace import CannotBeJudged, RaftChecker, Violation
+from kubeproof.conformance.systems.raft.trace import CannotBeJudged, RaftChecker, WrongEvent
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from tests.conformance.systems.raft.trace.random_events import Script
 from tests.conformance.systems.raft.trace.samples import HEADER, first_start, run_lines, trace_lines
@@ -221,12 +221,12 @@ def test_nonsensical_events_in_a_file(tmp_path: Path, seed: int, data: st.DataOb
 # ---- what once was an internal error, or took for ever
 
 
-def take(*sequence: Any) -> Violation | CannotBeJudged | None:
+def take(*sequence: Any) -> WrongEvent | CannotBeJudged | None:
     checker = RaftChecker()
     try:
         for line, event in enumerate(sequence, 1):
             checker.take(line, event)
-    except (Violation, CannotBeJudged) as rejection:
+    except (WrongEvent, CannotBeJudged) as rejection:
         return rejection
     return None
 
@@ -249,7 +249,7 @@ def test_payloads_far_into_a_log_from_before_the_trace() -> None:
     applied = events.Apply(actor="1", args=events.ApplyArgs(index=far, term=1, payload="61"))
     other = events.Apply(actor="1", args=events.ApplyArgs(index=far, term=1, payload="62"))
     assert take(*led_by_one(far), applied) is None
-    assert isinstance(take(*led_by_one(far), applied, first_start("1"), other), Violation)
+    assert isinstance(take(*led_by_one(far), applied, first_start("1"), other), WrongEvent)
 
 
 def test_a_campaign_before_the_start_is_finished() -> None:
@@ -259,7 +259,7 @@ def test_a_campaign_before_the_start_is_finished() -> None:
         *_,
     ) = led_by_one()
     rejection = take(begun, members, *led_by_one()[3:], events.BecomeFollower(actor="1", state=events.State(term=5)))
-    assert isinstance(rejection, Violation)
+    assert isinstance(rejection, WrongEvent)
     assert (rejection.property, rejection.event) == ("durable_state", 3)
 
 
@@ -277,13 +277,13 @@ def test_an_acknowledgement_in_a_term_that_nobody_leads() -> None:
     answer = events.Message(type="MsgAppResp", from_="2", to="1", term=7, index=1)
     begun = [first_start("2"), *(events.BecomeFollower(actor="2", state=events.State(term=term, commit=0)) for term in (0, 7))]
     rejection = take(*begun, events.Send(actor="2", message=answer))
-    assert isinstance(rejection, Violation)
+    assert isinstance(rejection, WrongEvent)
     assert rejection.property == "log_matching"
 
 
 def test_entry_0_is_not_applied() -> None:
     rejection = take(*led_by_one(), events.Apply(actor="1", args=events.ApplyArgs(index=0, term=0)))
-    assert isinstance(rejection, Violation)
+    assert isinstance(rejection, WrongEvent)
     assert rejection.property == "state_machine_safety"
 
 
@@ -309,4 +309,4 @@ def test_many_changes_whose_effect_is_not_told(changes: int) -> None:
         events.ApplyConfChange(actor="1", args=events.ApplyConfChangeArgs(voters=("9",))),
     ]
     rejection = take(*led_by_one(), *proposed, *stored, *again)
-    assert isinstance(rejection, Violation if changes == 5 else CannotBeJudged), rejection
+    assert isinstance(rejection, WrongEvent if changes == 5 else CannotBeJudged), rejection
