@@ -6,6 +6,9 @@ original. `runner` is the entry point, and `datadriven` parses a file. There are
 `describe` and `output`.
 """
 
-from kubeproof.conformance.systems.raft.interaction.runner import Violation, rewrite_file, run_file
+from kubeproof.conformance.systems.raft.interaction.runner import FailedDirective, rewrite_file, run_file
 
-__all__ = ["Violation", "rewrite_file", "run_file"]
+Violation = FailedDirective
+"""The name under which scripts import it."""
+
+__all__ = ["FailedDirective", "Violation", "rewrite_file", "run_file"]

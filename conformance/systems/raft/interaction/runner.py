@@ -12,14 +12,15 @@ import re
 import time
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from types import TracebackType
 
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.files import read_small, write_atomically
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import record_verdicts
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result
 from kubeproof.conformance.systems.raft.interaction import confchange_suite, quorum_suite
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS, InteractionSuite
 from kubeproof.conformance.systems.raft.interaction.confchange_suite import ConfChangeSuite
@@ -32,10 +33,12 @@ from kubeproof.conformance.systems.raft.interaction.datadriven import (
     split_lines,
 )
 from kubeproof.conformance.systems.raft.interaction.quorum_suite import QuorumSuite
+from kubeproof.impl.raft.errors import RaftError, RaftPanic
 
 KIND = "interaction"
 EXPECTED_OUTPUT = "ExpectedOutput"
 NO_PANIC = "NoPanic"
+PROPERTIES = (EXPECTED_OUTPUT, NO_PANIC)
 
 MAX_FILE_BYTES = 4 * 2**20
 MAX_DIFF_LINES = 5000
@@ -46,7 +49,7 @@ _BLANK_LINE = re.compile(r"^[\t ]*\n", re.MULTILINE)
 Handler = Callable[[Directive], str]
 
 
-class Violation(Exception):
+class FailedDirective(Exception):
     """A directive with unexpected output, or in which the reference failed."""
 
     def __init__(self, property_id: str, directive: Directive, what: str, diff: str = "") -> None:
@@ -56,61 +59,39 @@ class Violation(Exception):
         self.diff = diff
 
 
-@dataclass(slots=True)
-class _Progress:
-    """The progress within a file."""
-
-    directives: int = 0
-    failed: int = 0
-    line: int | None = None
-
-
 def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
     """Run the file's directives until one fails. With `rewrite`, first replace the expected output by the actual one."""
     started = time.perf_counter()
-    progress = _Progress()
-    verdict = Verdict.HOLDS
-    violated = None
-    message = ""
-    diff = None
+    account = Account(outside={EXPECTED_OUTPUT: "--rewrite has replaced the expected output"} if rewrite else {})
+    details = InteractionDetails(0, 0, None, line=None)
     try:
         if rewrite:
             rewrite_file(path, limits)
-        _run(path, limits, progress)
-    except Violation as error:
-        verdict = Verdict.VIOLATED
-        violated = error.property
-        message = f"{path}:{error.line}: {error}"
-        diff = error.diff or None
-        progress.failed = 1
-        progress.line = error.line
+        _run(path, limits, details)
+    except FailedDirective as error:
+        account.findings.append(Finding(error.property, f"{path}:{error.line}: {error}", step=error.line))
+        details = InteractionDetails(details.directives, 1, error.diff or None, line=error.line)
     except InvalidInput as error:
-        verdict = Verdict.INVALID
-        message = str(error)
-        progress.line = error.line
-    except LimitReached as error:
-        verdict = Verdict.UNKNOWN
-        message = str(error)
-    details = InteractionDetails(progress.directives, progress.failed, diff, line=progress.line)
-    names = EXPECTED_OUTPUT, NO_PANIC
-    if verdict in (Verdict.INVALID, Verdict.UNKNOWN):
-        unchecked = dict.fromkeys(names, message)
-    else:
-        unchecked = {EXPECTED_OUTPUT: "--rewrite has replaced the expected output"} if rewrite else {}
-    judged = record_verdicts([name for name in names if name not in unchecked], [violated] if violated else [], unchecked)
-    return Result(path, KIND, verdict, violated, message, time.perf_counter() - started, details | judged)
+        details.line = error.line
+        details |= Details(properties={}, not_judged=dict.fromkeys(PROPERTIES, str(error)))
+        return error.make_result(path, KIND, details, seconds=time.perf_counter() - started)
+    except LimitReached as limit:
+        account.gaps.append(Gap(GapKind.LIMIT, str(limit), PROPERTIES))
+    if details.directives:
+        account.checked += [name for name in PROPERTIES if name not in account.outside]
+    return decide(account).make_result(path, KIND, details, seconds=time.perf_counter() - started)
 
 
 def rewrite_file(path: str, limits: Limits) -> None:
     """Replace the expected output in the file by the reference's output. Review it before use.
 
-    Raises InvalidInput, LimitReached, or Violation if the reference fails.
+    Raises InvalidInput, LimitReached, or FailedDirective if the reference fails.
     """
     text = _read(path)
     lines = split_lines(text)
     written: list[str] = []
     end = 0
-    for directive, actual in _run_directives(path, text, limits, _Progress()):
+    for directive, actual in _run_directives(path, text, limits, InteractionDetails(0, 0, None)):
         written += lines[end : directive.input_end] + _format_expectation(actual)
         end = directive.end
     written += lines[end:]
@@ -128,13 +109,13 @@ def _format_expectation(actual: str) -> list[str]:
     return [SEPARATOR, *lines, ""]
 
 
-def _run(path: str, limits: Limits, progress: _Progress) -> None:
+def _run(path: str, limits: Limits, progress: InteractionDetails) -> None:
     for directive, actual in _run_directives(path, _read(path), limits, progress):
         if actual != directive.expected:
             raise _explain_difference(path, directive, actual)
 
 
-def _run_directives(path: str, text: str, limits: Limits, progress: _Progress) -> Iterator[tuple[Directive, str]]:
+def _run_directives(path: str, text: str, limits: Limits, progress: InteractionDetails) -> Iterator[tuple[Directive, str]]:
     """Yield each directive with the reference's output, which ends with a newline unless it is empty."""
     try:
         directives = parse(text)
@@ -155,13 +136,11 @@ def _run_directive(path: str, handler: Handler, directive: Directive) -> str:
         return handler(directive)
     except BadDirective as error:
         raise InvalidInput(path, directive.line, f"{directive.command[:60]}: {error}") from None
-    except LimitReached:
-        raise
-    except Exception as error:
+    except (RaftPanic, RaftError, ValueError) as error:  # The reference raises these where the original panics or fails.
         if not _is_raised_by_reference(error.__traceback__):
             raise
         message = " ".join(str(error).split())[:300]
-        raise Violation(NO_PANIC, directive, f"the reference failed: {type(error).__name__}: {message}") from error
+        raise FailedDirective(NO_PANIC, directive, f"the reference failed: {type(error).__name__}: {message}") from error
 
 
 def _is_raised_by_reference(traceback: TracebackType | None) -> bool:
@@ -206,16 +185,16 @@ def _find_line_number(data: bytes, at: int) -> int:
     return data.count(b"\n", 0, at) + 1
 
 
-def _explain_difference(path: str, directive: Directive, actual: str) -> Violation:
+def _explain_difference(path: str, directive: Directive, actual: str) -> FailedDirective:
     expected_lines = split_lines(directive.expected)
     actual_lines = split_lines(actual)
     same = sum(1 for _ in _take_common_prefix(expected_lines, actual_lines))
     what = f"output line {same + 1}: expected {_quote_line(expected_lines, same)}, got {_quote_line(actual_lines, same)}"
     if max(len(expected_lines), len(actual_lines)) > MAX_DIFF_LINES:
-        return Violation(EXPECTED_OUTPUT, directive, what)
+        return FailedDirective(EXPECTED_OUTPUT, directive, what)
     names = f"{path}:{directive.line} expected", f"{path}:{directive.line} actual"
     diff = difflib.unified_diff(expected_lines, actual_lines, *names, n=5, lineterm="")
-    return Violation(EXPECTED_OUTPUT, directive, what, "\n".join(diff) + "\n")
+    return FailedDirective(EXPECTED_OUTPUT, directive, what, "\n".join(diff) + "\n")
 
 
 def _take_common_prefix(one: list[str], other: list[str]) -> Iterator[str]:

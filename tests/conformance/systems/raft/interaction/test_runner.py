@@ -66,16 +66,23 @@ def test_a_very_long_difference_is_not_searched_for_the_shortest_diff(run: Run) 
     assert (result.verdict, result.details["diff"]) == (Verdict.VIOLATED, None)
 
 
-@pytest.mark.parametrize(
-    "error", [RaftPanic("tocommit(7) is out of\nrange"), ZeroDivisionError("division"), RecursionError("deep")]
-)
-def test_an_exception_in_the_reference_is_a_violation(run: Run, monkeypatch: pytest.MonkeyPatch, error: Exception) -> None:
+def run_broken(run: Run, monkeypatch: pytest.MonkeyPatch, error: Exception):
     """Raised from inside of a module of the reference, as a real one would be."""
     found: dict[str, object] = {}
     code = compile("def broken(self): raise error", "rawnode.py", "exec")
     exec(code, {"__name__": RawNode.__module__, "error": error}, found)
     monkeypatch.setattr(RawNode, "campaign", found["broken"])
-    result = run(f"log-level none\n----\nok\n\n{THREE_NODES}ok\n\ncampaign 1\n----\nok\n")
+    return run(f"log-level none\n----\nok\n\n{THREE_NODES}ok\n\ncampaign 1\n----\nok\n")
+
+
+def test_a_bug_of_the_reference_is_an_internal_error(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(KeyError):
+        run_broken(run, monkeypatch, KeyError("term"))
+
+
+@pytest.mark.parametrize("error", [RaftPanic("tocommit(7) is out of\nrange"), ValueError("no voters")])
+def test_a_panic_of_the_reference_is_a_violation(run: Run, monkeypatch: pytest.MonkeyPatch, error: Exception) -> None:
+    result = run_broken(run, monkeypatch, error)
     assert (result.verdict, result.property, result.details["line"]) == (Verdict.VIOLATED, "NoPanic", 9)
     assert f"{type(error).__name__}: {' '.join(str(error).split())}" in result.message
 
