@@ -11,12 +11,14 @@ from itertools import islice
 from typing import Any
 
 from kubeproof.conformance.histories.history import NEVER, History
+from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import REJECTED, Model, State
 
 MOST_STATES = 16
 """Each operation is tried in this many of the first states of its order."""
 _FOREIGN = object()
 """A response that no correct object gives."""
+_BUILT_IN = frozenset(map(type, MODELS.values()))
 
 
 def is_contradictable(model: Model, orders: Iterable[History]) -> bool:
@@ -43,5 +45,8 @@ def _generate_states(model: Model, order: History) -> Iterator[State]:
 def _rejects(model: Model, state: State, request: Any, response: Any) -> bool:
     try:
         return model.step(state, request, response) is REJECTED
-    except Exception:  # a model that takes the foreign response apart has examined it
+    except Exception:
+        if type(model) in _BUILT_IN:
+            raise
+        # A user's model need not expect this response or this state. If it fails on them, it has examined them.
         return True

@@ -28,6 +28,8 @@ class Transactions(Model):
             elif function == "append":
                 values[key] = (*values.get(key, ()), value)
             elif answer is not UNKNOWN:
+                if not isinstance(answer, (tuple, list)):
+                    return REJECTED
                 got = answer[number][2]
                 if got != values.get(key) and (key in values or got != ()):  # An absent key may be read as an empty list.
                     return REJECTED

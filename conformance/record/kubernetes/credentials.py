@@ -73,6 +73,8 @@ def _read_token(user: User) -> str:
     if provider := user.auth_provider:
         if provider.name != "oidc":
             raise ValueError(f"kubectl has removed the auth-provider {provider.name}: use its exec plugin")
+        if not isinstance(provider.config.get("id-token"), str):
+            raise ValueError("id-token is missing")
         token = provider.config["id-token"]  # Renewing it would use up a refresh token that kubectl still needs.
     if user.token_file:
         try:
@@ -100,7 +102,7 @@ def _run_plugin(plugin: Exec, cluster: Cluster) -> bytes:
             [plugin.command, *plugin.args],
             leaves_children=True,  # such as a browser, or a tunnel to the server
             executable=shutil.which(plugin.command),  # Go searches its own PATH, and not the one in `env`.
-            env=os.environ | variables | {"KUBERNETES_EXEC_INFO": json.dumps(request, separators=(",", ":"))},
+            env=os.environ | variables | {"KUBERNETES_EXEC_INFO": json.dumps(request, separators=(",", ":"), default=str)},
             stdin=STDIN if is_interactive else subprocess.DEVNULL,
             stdout=subprocess.PIPE,
         ) as process:

@@ -126,17 +126,17 @@ class Kubeconfig:
 
     def merge(self, path: str) -> None:
         """Add the entries of a file, except those that an earlier file has defined."""
-        document = yaml.load(read_small(path, BYTES_MAX), _Loader) or {}
+        document = msgspec.convert(yaml.load(read_small(path, BYTES_MAX), _Loader) or {}, dict)
         folder = os.path.dirname(os.path.abspath(path))
         self.current_context = self.current_context or str(document.get("current-context") or "")
         for section in ("context", "cluster", "user"):
-            for entry in document.get(f"{section}s") or ():
-                self._entries.setdefault((section, str(entry["name"])), (entry.get(section) or {}, folder))
+            for entry in msgspec.convert(document.get(f"{section}s") or [], list[dict[Any, Any]]):
+                self._entries.setdefault((section, _get_name(entry, "name")), (entry.get(section) or {}, folder))
 
     def resolve(self, context_name: str) -> tuple[Cluster, User]:
         """Return the cluster and the user of a context."""
-        context, _ = self._entries["context", context_name]
-        cluster = self._decode(Cluster, "cluster", str(context["cluster"]))
+        context = msgspec.convert(self._entries["context", context_name][0], dict)
+        cluster = self._decode(Cluster, "cluster", _get_name(context, "cluster"))
         if not context.get("user"):
             return cluster, User()
         return cluster, self._decode(User, "user", str(context["user"]))
@@ -146,17 +146,23 @@ class Kubeconfig:
         if (section, name) not in self._entries:
             raise ValueError(f"there is no {section} {name}")
         given, folder = self._entries[section, name]
-        fields = _drop_empty(given)
+        fields = _drop_empty(msgspec.convert(given, dict))
         for key in fields.keys() & PATHS:
             fields[key] = os.path.join(folder, str(fields[key]))
         if isinstance(fields.get("exec"), dict):
             plugin = fields["exec"] = _drop_empty(fields["exec"])
-            if os.sep in str(plugin.get("command")):
+            if isinstance(plugin.get("command"), str) and os.sep in plugin["command"]:
                 plugin["command"] = os.path.normpath(os.path.join(folder, plugin["command"]))
         try:
             return msgspec.convert(fields, struct)
         except msgspec.ValidationError as error:
             raise ValueError(f"{section} {name}: {explain_validation_error(str(error), struct)}") from None
+
+
+def _get_name(fields: dict[str, Any], key: str) -> str:
+    if key not in fields:
+        raise ValueError(f"{key} is missing")
+    return str(fields[key])
 
 
 def _drop_empty(fields: dict[str, Any]) -> dict[str, Any]:

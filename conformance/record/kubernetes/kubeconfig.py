@@ -18,6 +18,7 @@ from threading import Lock
 from typing import NamedTuple
 from urllib.parse import quote, urlsplit
 
+import msgspec
 import yaml
 
 from kubeproof.conformance.record.kubernetes.credentials import load_credentials
@@ -94,6 +95,8 @@ def read_kubeconfig(path: str | None, context: str | None = None) -> Access:
 
 def _load_in_cluster() -> Settings:
     host = os.environ["KUBERNETES_SERVICE_HOST"]
+    if "KUBERNETES_SERVICE_PORT" not in os.environ:
+        raise ValueError("KUBERNETES_SERVICE_PORT is missing")
     if ":" in host:
         host = f"[{host}]"
     cluster = Cluster(
@@ -158,13 +161,11 @@ def _report_config_errors(source: str) -> Iterator[None]:
         problem = f"{source}: expected certificates, and an unencrypted key that belongs to the client's, in PEM"
     except OSError as error:
         problem = f"{error.filename or source}: cannot be read: {error.strerror or error}"
-    except KeyError as error:
-        problem = f"{source}: {error.args[0]} is missing"
     except RecursionError:
         problem = f"{source}: expected a kubeconfig, got too deeply nested values"
     except yaml.MarkedYAMLError as error:  # its text quotes the line, which may have a token
         problem = f"{source}:{error.problem_mark.line + 1 if error.problem_mark else 1}: expected YAML: {error.problem}"
-    except (yaml.YAMLError, AttributeError, TypeError, binascii.Error) as error:
+    except (yaml.YAMLError, msgspec.ValidationError, binascii.Error) as error:
         problem = f"{source}: expected a kubeconfig: {error}"
     except ValueError as error:
         problem = f"{source}: {error}"

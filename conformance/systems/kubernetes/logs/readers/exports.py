@@ -125,23 +125,20 @@ class Export:
     def _convert(self, line: int, record: Any) -> list[bytes]:
         try:
             events = list(_extract_events(record))
-        except (ValueError, TypeError, AttributeError, RecursionError) as error:
+        except (msgspec.ValidationError, UnicodeError, RecursionError) as error:
             raise InvalidInput(self._path, line, f"{NO_EVENT}: {error}") from error
         self.lines.extend([line] * len(events))
         return events
 
     def _parse_records(self) -> Iterator[Record | None]:
         """Yield the records of the file, and None whenever the next chunk is about to be requested between two of them."""
-        try:
-            while first := (yield from self._peek_record(is_in_array=False)):
-                if first == "[":
-                    yield from self._parse_array()
-                elif first == "{":
-                    yield from self._parse_object()
-                else:
-                    raise InvalidInput(self._path, self._update_line(), f"expected a JSON object or array, got {first!r}")
-        except (ValueError, TypeError, RecursionError) as error:
-            raise InvalidInput(self._path, self._update_line(), f"{NO_EVENT}: {error}") from error
+        while first := (yield from self._peek_record(is_in_array=False)):
+            if first == "[":
+                yield from self._parse_array()
+            elif first == "{":
+                yield from self._parse_object()
+            else:
+                raise InvalidInput(self._path, self._update_line(), f"expected a JSON object or array, got {first!r}")
 
     def _parse_array(self) -> Iterator[Record | None]:
         self._at += 1
@@ -156,6 +153,8 @@ class Export:
         self._at += 1
         while self._peek() != "}":
             name = self._parse_value()
+            if isinstance(name, (dict, list)):
+                raise InvalidInput(self._path, self._update_line(), f"{NO_EVENT}: a field has no name")
             if self._peek() == "[" and name in CONTAINERS:
                 yield from self._parse_array()
             else:
@@ -208,6 +207,8 @@ class Export:
                     self._update_line()
                     raise Incomplete from None
                 continue
+            except (ValueError, RecursionError) as error:  # A number is too long, or values are nested too deeply.
+                raise InvalidInput(self._path, self._update_line(), f"{NO_EVENT}: {error}") from error
             if end < len(self._text) or not self._read():  # a number may continue
                 self._at = end
                 return value

@@ -9,9 +9,12 @@ The fields: https://cloud.google.com/kubernetes-engine/docs/how-to/audit-logging
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, TypedDict
+
+import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE_REQUEST_S
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 STATUSES = {
     3: (400, "BadRequest"),
@@ -25,11 +28,32 @@ STATUSES = {
 """The HTTP status and reason for each gRPC code. After any other error the outcome is unknown."""
 
 
+class _Status(TypedDict, total=False):
+    code: int | str | None
+
+
+class _Payload(TypedDict, total=False):
+    methodName: str
+    resourceName: str
+    requestMetadata: dict[str, Any] | None
+    authenticationInfo: dict[str, Any] | None
+    status: _Status | None
+
+
+class _Entry(TypedDict, total=False):
+    """The fields that the conversion takes apart. audit.py validates those that are only copied."""
+
+    protoPayload: _Payload
+    operation: dict[str, Any] | None
+    timestamp: str
+
+
 def convert_gke_entry(entry: dict[str, Any]) -> dict[str, Any] | None:
     """Return an entry as an audit event, or None if it has nothing to check, as for another service or the start of a request.
 
-    Raise ValueError if it is malformed.
+    Raises msgspec.ValidationError if it is malformed.
     """
+    msgspec.convert(entry, _Entry)
     payload = entry["protoPayload"]
     operation = entry.get("operation") or {"last": True}
     if payload.get("serviceName", "k8s.io") != "k8s.io" or not operation.get("last"):
@@ -39,7 +63,11 @@ def convert_gke_entry(entry: dict[str, Any]) -> dict[str, Any] | None:
     # The query is not logged, so nothing tells what a list has selected.
     if verb in ("list", "watch") or (reference := _parse_reference(path)) is None:
         return None
-    ended = datetime.fromisoformat(entry.get("timestamp", ""))
+    try:
+        ended = datetime.fromisoformat(entry.get("timestamp", ""))
+        began = ended - timedelta(seconds=GKE_REQUEST_S)
+    except (ValueError, OverflowError) as error:
+        raise msgspec.ValidationError(str(error)) from error
     caller = payload.get("requestMetadata") or {}
     event = {
         "stage": "ResponseComplete",
@@ -51,7 +79,7 @@ def convert_gke_entry(entry: dict[str, Any]) -> dict[str, Any] | None:
         "userAgent": caller.get("callerSuppliedUserAgent", ""),
         "objectRef": reference,
         "responseStatus": _convert_status(payload.get("status") or {}),
-        "requestReceivedTimestamp": ended - timedelta(seconds=GKE_REQUEST_S),
+        "requestReceivedTimestamp": began,
         "stageTimestamp": ended,
         "annotations": entry.get("labels") or {},
     }
@@ -65,8 +93,7 @@ def convert_gke_entry(entry: dict[str, Any]) -> dict[str, Any] | None:
 
 def _is_new(payload: dict[str, Any]) -> bool:
     """Whether a write was certainly no dry run, whose response has the old version with content that was never stored."""
-    bodies = [body if isinstance(body, dict) else {} for body in (payload.get("request"), payload.get("response"))]
-    sent, returned = [(body.get("metadata") or {}).get("resourceVersion") for body in bodies]
+    sent, returned = [at(payload, body, "metadata", "resourceVersion") for body in ("request", "response")]
     return bool(sent) and sent != returned
 
 

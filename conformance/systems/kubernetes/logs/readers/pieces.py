@@ -11,7 +11,9 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.ndjson import BLOCK_BYTES
+from kubeproof.conformance.run.verdict import InvalidInput
 
 PIECE_BYTES = 8 << 20
 """It is not above MAX_LINE_BYTES, so that no range has a line that is too long."""
@@ -67,7 +69,7 @@ def gather(blocks: Iterable[bytes], find_end: Callable[[bytes], int] = len) -> I
                 yield [*piece, block[:end]]
                 piece = [block[end:]]
                 size = 0
-    except Exception:
+    except (InvalidInput, Incomplete):
         yield piece  # It may have an earlier error.
         raise
     yield piece
