@@ -25,7 +25,8 @@ def test_random_histories(seeds: range) -> None:
         for _ in range(random.randrange(1, 3)):
             operations = changed(operations, random)
         expected = Verdict.HOLDS if is_linearizable(EtcdModel(operations), called(operations)) else Verdict.VIOLATED
-        assert check_linearizability(operations, {}, InitialStore(), Limits()).verdict is expected, seed
+        found = check_linearizability(operations, {}, InitialStore(), Limits())
+        assert (found.is_ordered, found.limit) == (expected is Verdict.HOLDS, ""), seed
         verdicts.append(expected)
     assert verdicts.count(Verdict.HOLDS) > len(seeds) / 10
     assert verdicts.count(Verdict.VIOLATED) > len(seeds) / 10
