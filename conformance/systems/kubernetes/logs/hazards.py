@@ -7,7 +7,7 @@ HAZARDS, since it tests a server. `kubeproof check` reports them with their own 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, apply_excuses
@@ -23,6 +23,7 @@ RACES = (REMOVES_SUCCESSOR, IGNORES_VERSION, IGNORES_FINALIZER)
 """The races by which kube-apiserver itself violates its guarantees: it decides on a removal, and deletes in a second step."""
 PAGES_BY_NAMESPACE = "namespace_selector_breaks_pages"
 LOSES_STATUS = "last_finalizer_loses_status"
+UNFENCED = "former_leader_is_unfenced"
 _OF_PROPAGATION = frozenset({"orphan", "foregroundDeletion"})
 """A deletion with another propagation policy drops these finalizers by itself."""
 
@@ -33,6 +34,13 @@ class StaleRemoval(NamedTuple):
     request: Request
     window: Window
     later: Sequence[Version]
+
+
+class Handover(NamedTuple):
+    """The process that has sent a wrong write, and those that were still active then, although they had lost their Lease."""
+
+    sender: str
+    former_leaders: Collection[str]
 
 
 def list_finalizers(version: Version) -> list[str]:
@@ -73,6 +81,10 @@ def _continues_narrowed_list(_finding: LogFinding, empty_or_repeated: Listing) -
     page = empty_or_repeated.page
     is_narrowed = not scope.namespace and re.search(r"(^|,)metadata\.namespace=", scope.fields)
     return bool(is_narrowed and page and page.token)
+
+
+def _is_by_former_leader(_finding: LogFinding, handover: Handover) -> bool:
+    return handover.sender in handover.former_leaders
 
 
 def _index(*excuses: Excuse[Any]) -> dict[str, Excuse[Any]]:
@@ -117,6 +129,7 @@ TOLERATED = _index(
         ALL_RELEASES,
         _has_lost_only_status,
     ),
+    Excuse(UNFENCED, "a former leader was still active, and Kubernetes has no fencing", (), ALL_RELEASES, _is_by_former_leader),
 )
 """Even `kubeproof check` allows these: Kubernetes' own components cause them, and no administrator can prevent it."""
 
@@ -125,3 +138,8 @@ def match_hazards(finding: LogFinding, circumstances: object, *ids: str) -> LogF
     """Return a finding with the first of these hazards whose cause is in its circumstances. Logs name no release of a server."""
     known = HAZARDS | TOLERATED
     return apply_excuses(finding, [known[id_] for id_ in ids], None, circumstances)
+
+
+def match_former_leader(finding: LogFinding, handover: Handover) -> LogFinding:
+    """Return the finding of a rule about controllers, excused if a former leader has made the write. That can break any rule."""
+    return apply_excuses(finding, [TOLERATED[UNFENCED]._replace(properties=(finding.property,))], None, handover)

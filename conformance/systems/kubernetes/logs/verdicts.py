@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_users
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
-from kubeproof.conformance.systems.kubernetes.logs.hazards import TOLERATED
+from kubeproof.conformance.systems.kubernetes.logs.hazards import TOLERATED, UNFENCED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import leases
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline
@@ -55,7 +55,8 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     account.findings += list_findings(checker, files, invariants)
     unconfirmed = _list_unconfirmed(checker, files)
     account.gaps += map(_describe_doubt, unconfirmed)
-    account.gaps += [Gap(GapKind.LIMIT, f"{id_} has too many suspicious lines", (id_,)) for id_ in checker.findings.overflowed]
+    overflowed = [id_ for id_ in checker.findings.overflowed if not checker.findings.is_violated(id_)]
+    account.gaps += [Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,)) for id_ in overflowed]
     result = CheckedTrace(files.events, account, remarks=[*files.remarks, *_describe_limits(checker)])
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
@@ -87,11 +88,11 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     is_lag_assumed = any(rule.id in account.checked or rule.id in controllers.unconfirmed for rule in controllers.rules)
     hazards = [
         PropertyViolation(
-            id_,
-            f"{sentence}. Kubernetes allows this: a former leader is still active",
-            [Evidence(*files.locate(place), "this write")],
+            finding.property,
+            f"{finding.message}. Kubernetes allows this: a former leader is still active",
+            [*_locate(finding, files).evidence],
         )
-        for id_, sentence, place in controllers.hazards
+        for finding in controllers.excused
     ]
     of_invariants = _account_for_invariants(checker.findings, invariants)
     account.extend(of_invariants)
@@ -210,7 +211,7 @@ def _describe_limits(checker: LogChecker) -> Iterator[str]:
     if checker.history.went_back_at is None:
         yield from obstacles
         for found in checker.findings.found.values():
-            yield from [f"{each.message}: {each.excuse.effect}" for each in found if each.excuse][:1]
+            yield from [f"{each.message}: {each.excuse.effect}" for each in found if each.excuse and each.code != UNFENCED][:1]
     if (skew_s := checker.history.clocks.shown_s) >= 1:
         yield f"clocks differ by at least {skew_s:,.1f} s, so times within {skew_s + CLOCKS_DIFFER_S:,.1f} s prove nothing"
     if late := checker.history.too_late:

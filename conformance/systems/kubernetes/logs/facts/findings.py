@@ -62,7 +62,7 @@ class Findings:
 
     After `finish`, `found` has the findings. `checked` counts the comparisons that could have failed. `obstacles` say what the
     logs lack to check a property. The findings in `unconfirmed` are likely, but not proven. Of the properties in `overflowed`,
-    findings were dropped in favour of others that had to be withdrawn.
+    findings were dropped in favour of others that may not count.
     """
 
     def __init__(self, audited: Audited, allowed: Collection[str] = ()) -> None:
@@ -140,7 +140,7 @@ class Findings:
 
     def _keep(self, is_kept: Callable[[_Pending], bool]) -> None:
         groups = {key: [*filter(is_kept, group)][:KEPT] for key, group in self._groups.items()}
-        self.overflowed = [id_ for key, id_ in self._full.items() if not groups[key]]
+        self.overflowed += [id_ for key, id_ in self._full.items() if not groups[key]]
         self.found.clear()
         for _, finding, _ in sorted(pending for group in groups.values() for pending in group):
             self.found[finding.property].append(finding)

@@ -16,10 +16,12 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.logs.hazards import Handover, match_former_leader
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
@@ -52,6 +54,7 @@ from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
 RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
+NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
 IGNORED_RESOURCES = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
 
@@ -66,7 +69,7 @@ def select_rules_for_logs() -> list[Rule]:
 class Controllers(of_logs.Rule):
     """A rule holds only if it has checked each write that it is about. `unchecked` says what the logs lack for the others.
 
-    `hazards` are the writes that break a rule while a former leader is still active, which Kubernetes allows.
+    `excused` are the writes with which a former leader breaks a rule, which Kubernetes allows.
     `unconfirmed` has, by rule, the writes that break it unless the logs lack something.
     """
 
@@ -76,7 +79,7 @@ class Controllers(of_logs.Rule):
         super().__init__(shared)
         self.rules = settings.rules
         self.unchecked: dict[str, str] = {}
-        self.hazards: list[tuple[str, str, int]] = []
+        self.excused: list[LogFinding] = []
         self.unconfirmed: dict[str, list[Suspect]] = {}
         self.pauses: list[float] = []
         """The times at which a leader has renewed its Lease too late, so that its caches may be behind."""
@@ -151,6 +154,8 @@ class Controllers(of_logs.Rule):
             tally = self._summary.tallies[rule.id]
             for suspect in tally.suspects + tally.doubtful:
                 self._report(rule, tally, suspect)
+            if max(len(tally.suspects), len(tally.doubtful)) >= MAX_SUSPECTED:
+                self.findings.overflowed.append(rule.id)
             if why := self._find_lack(tally):
                 self.unchecked[rule.id] = why
             else:
@@ -183,13 +188,18 @@ class Controllers(of_logs.Rule):
     def _report(self, rule: Rule, tally: Tally, suspect: Suspect) -> None:
         if not self.history.has_lost_nothing():
             return
-        if self._has_former_leader(suspect):
-            self.hazards.append((rule.id, suspect.sentence, suspect.place))
-            tally.skipped["a former leader was still active, and Kubernetes has no fencing"] += 1
+        handover = Handover(self.processes.actors[suspect.sender].process, self._list_former_leaders(suspect))
+        finding = match_former_leader(make_finding(rule.id, suspect, suspect.sentence, (suspect.place, "this write")), handover)
+        if finding.excuse:
+            self.findings.add(finding)
+            self.excused.append(finding)
+            tally.skipped[finding.excuse.effect] += 1
         elif rule is only_own_pods_are_bound and self._is_other_scheduler(suspect.sender):
             tally.skipped["another scheduler has bound them; name its profile with --scheduler-profile"] += 1
         elif doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
+        elif handover.former_leaders or self._may_hide_former_leader(suspect):
+            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=NEAR_HANDOVER))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
@@ -202,21 +212,27 @@ class Controllers(of_logs.Rule):
             return leases != {f"kube-system/{SCHEDULER}"}
         return self.processes.actors[sender].user != f"system:{SCHEDULER}"
 
-    def _has_former_leader(self, suspect: Suspect) -> bool:
-        """Whether a former leader has made a write, or has confused its successor."""
-        time = suspect.time
+    def _list_former_leaders(self, suspect: Suspect) -> set[str]:
+        """Return the processes of a write's component that were active around its time, although they had lost their Lease."""
         margin = suspect.lag_s + CLOCKS_DIFFER_S
-        component = SCHEDULER if suspect.actor == SCHEDULER else "controller-manager"
-        if any(
-            renewal.name.endswith(component) and abs(time - renewal.ended) <= margin + RENEW_DEADLINE_S
+        component = _name_component(suspect)
+        rejected = {
+            self.processes.actors[renewal.request.actor].process
             for renewal in self._rejected
-        ):
-            return True
-        if ONE_LEADER in self.findings.obstacles:  # the candidates cannot be told apart
-            tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(component)]
-            return any(0 <= time - tenure.first.time <= LONGEST_LAG_S for tenure in tenures[1:])
-        former = [unfenced for unfenced in self.unfenced.values() if unfenced.lease.endswith(component)]
-        return any(min(leader.writes).time - margin <= time <= leader.latest + margin for leader in former)
+            if renewal.name.endswith(component) and abs(suspect.time - renewal.ended) <= margin + RENEW_DEADLINE_S
+        }
+        return rejected | {
+            leader.process
+            for leader in self.unfenced.values()
+            if leader.lease.endswith(component) and min(leader.writes).time - margin <= suspect.time <= leader.latest + margin
+        }
+
+    def _may_hide_former_leader(self, suspect: Suspect) -> bool:
+        """Whether a write follows a change of the leader, in logs that cannot tell the candidates apart."""
+        if ONE_LEADER not in self.findings.obstacles:
+            return False
+        tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(_name_component(suspect))]
+        return any(0 <= suspect.time - tenure.first.time <= LONGEST_LAG_S for tenure in tenures[1:])
 
     def _find_incomplete(self, kinds: Set[str], first: int, last: int, scopes: Set[str] | None = None) -> str:
         """Say of which kinds neither watches nor audit logs have all writes between two revisions, or return ""."""
@@ -243,6 +259,10 @@ class Controllers(of_logs.Rule):
         if not tally.last:
             return "no writes that it is about"
         return self._find_incomplete(tally.kinds, tally.first, tally.last)
+
+
+def _name_component(suspect: Suspect) -> str:
+    return SCHEDULER if suspect.actor == SCHEDULER else "controller-manager"
 
 
 def _hides_a_step(version: Version) -> bool:

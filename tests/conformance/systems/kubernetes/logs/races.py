@@ -165,7 +165,7 @@ class Races(Alone):
         return time(next(self._ticks) / 1000)
 
 
-def check(lines, source="kubeproof conform apiserver"):
+def check(lines, source="kubeproof conform apiserver", **options):
     header = {"kubeproof": "run", "version": 1, "system": "kubernetes", "source": source}
     text = "".join(f"{json.dumps(line)}\n" for line in (header, *lines)).encode()
-    return decide_recordings([Recording("run.ndjson", iter([text]))], Limits(), rules=())
+    return decide_recordings([Recording("run.ndjson", iter([text]))], Limits(), rules=(), **options)

@@ -1,0 +1,124 @@
+"""Each hazard excuses the violation that it causes, and not a similar one with another cause."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.logs import hazards
+from kubeproof.conformance.systems.kubernetes.logs.hazards import HAZARDS, TOLERATED
+from kubeproof.impl.apiserver.bugs import AS_RELEASED
+from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
+from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, Races, check
+from tests.conformance.systems.kubernetes.logs.test_api_servers import find_last
+
+FINALIZED = {"metadata": {"name": "a", "finalizers": FINALIZERS}}
+CHANGE = {"data": {"key": "value"}}
+
+
+def start_deletion():
+    test = Races(0, AS_RELEASED, overtaking=0)
+    test.send("create", "a", FINALIZED)
+    test.send("delete", "a", {})
+    return test
+
+
+def remove_successor(fits):
+    test = start_deletion()
+    uid = test.lines[-1]["args"]["object"]["metadata"]["uid"]
+    test.rivals = [("patch", "a", {"metadata": {"finalizers": None}}), ("create", "a", FINALIZED)]
+    test.send("patch", "a", {"metadata": {"finalizers": None, "uid": uid}})
+    if not fits:
+        find_last(test, verb="patch")["args"]["verb"] = "update"
+    return check(test.lines, allowed_hazards=HAZARDS)
+
+
+def overtake_last_finalizer():
+    test = start_deletion()
+    test.rivals = [("patch", "a", CHANGE)]
+    test.send("patch", "a", {"metadata": {"finalizers": None, "resourceVersion": test.revision}})
+    return test
+
+
+def ignore_version(fits):
+    test = overtake_last_finalizer()
+    if not fits:
+        event = find_last(test, verb="patch")["args"]
+        preconditions = {"resourceVersion": event["requestObject"]["metadata"]["resourceVersion"]}
+        status = {
+            "kind": "Status",
+            "status": "Success",
+            "details": {"name": "a", "uid": event["responseObject"]["metadata"]["uid"]},
+        }
+        event.update(verb="delete", requestObject={"preconditions": preconditions}, responseObject=status)
+    return check(test.lines, allowed_hazards=HAZARDS)
+
+
+def lose_status(fits):
+    test = overtake_last_finalizer()
+    if fits:
+        find_last(test, requestObject=CHANGE)["args"]["objectRef"]["subresource"] = "status"
+    return check(test.lines, source="a cluster")
+
+
+def ignore_finalizer(fits):
+    test = Races(0, AS_RELEASED, overtaking=0)
+    test.send("create", "a", {"metadata": {"name": "a"}})
+    test.rivals = [("patch", "a", FINALIZED)]
+    test.send("delete", "a", {})
+    if not fits:
+        event = find_last(test, verb="delete")["args"]
+        event["requestReceivedTimestamp"] = event["stageTimestamp"]
+    return check(test.lines, allowed_hazards=HAZARDS)
+
+
+def end_after_a_page(fits):
+    test = Races(0, AS_RELEASED, overtaking=0)
+    for name in "ab":
+        test.send("create", name, {"metadata": {"name": name}})
+    query = {"limit": 1, "fieldSelector": "metadata.namespace=default" if fits else "metadata.namespace!=other"}
+    for _ in range(2):
+        test.send("list", "", query=query)
+        page = find_last(test, verb="list")["args"]
+        page["objectRef"]["namespace"] = ""
+        page["requestURI"] = page["requestURI"].replace("/namespaces/default", "")
+        query["continue"] = page["responseObject"]["metadata"].get("continue")
+    page["responseObject"]["items"] = []
+    return check(test.lines, allowed_hazards=HAZARDS)
+
+
+def bind_near_handover(fits):
+    logs = controllers.relabelled(100)
+    logs.reject(controllers.BINDER, "update", "leases", controllers.LEASE, 409, "Conflict")
+    if not fits:
+        logs.audit[-1]["sourceIPs"] = ["192.0.2.99"]
+    logs.bind(controllers.BINDER, "team/a", "a")
+    return controllers.check(controllers.ended(logs))
+
+
+CASES = {
+    hazards.REMOVES_SUCCESSOR: (remove_successor, "removal_is_requested", "violated"),
+    hazards.IGNORES_VERSION: (ignore_version, "cas_no_lost_update", "violated"),
+    hazards.IGNORES_FINALIZER: (ignore_finalizer, "finalizers_delay_removal", "violated"),
+    hazards.PAGES_BY_NAMESPACE: (end_after_a_page, "list_consistent", "violated"),
+    hazards.LOSES_STATUS: (lose_status, "cas_no_lost_update", "violated"),
+    hazards.UNFENCED: (bind_near_handover, "fast_disks", "unknown"),
+}
+"""For each hazard, what checks its logs, the property, and the verdict of the near miss."""
+
+
+@pytest.mark.parametrize("id_", HAZARDS | TOLERATED)
+def test_a_hazard_excuses_what_it_causes(id_):
+    play, property_, _ = CASES[id_]
+    result = play(fits=True)
+    assert result.verdict == "holds"
+    assert {finding.excuse.id for finding in result.account.findings if finding.property == property_} == {id_}
+    assert property_ in result.not_judged
+
+
+@pytest.mark.parametrize("id_", HAZARDS | TOLERATED)
+def test_only_its_cause_keeps_a_hazard_from_excusing_a_near_miss(id_, monkeypatch):
+    play, property_, verdict = CASES[id_]
+    assert play(fits=False).properties[property_] == verdict
+    table = HAZARDS if id_ in HAZARDS else TOLERATED
+    monkeypatch.setitem(table, id_, table[id_]._replace(cause=lambda *_: True))
+    assert property_ not in play(fits=False).properties
