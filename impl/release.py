@@ -68,16 +68,12 @@ PATCHES = {Release.V1_34: 3, Release.V1_35: 4, Release.V1_36: 3, Release.V1_37: 
 SUPPORTED = tuple(PATCHES)
 
 
-def needs_progress_requests(version: str) -> bool:
-    """Return whether a release of any age needs a store that responds to progress requests. Raises ValueError.
-
-    It does if `WatchList` is on by default (apiserver, pkg/features/kube_features.go, and `Watch` in storage/cacher/cacher.go).
-    """
+def parse_version(version: str) -> tuple[int, int]:
+    """Return the major and minor number of a release of any age. Raises ValueError."""
     found = re.fullmatch(r"[vV]?1\.(\d{1,3})(\.(\d+|x)([-+][\w.+-]+)?)?", version.strip())
     if not found:
         raise ValueError(f"expected a version such as {SUPPORTED[0]}, got {version[:40]!r}")
-    minor = int(found[1])
-    return minor == 32 or minor >= 34
+    return 1, int(found[1])
 
 
 class Older(Enum):

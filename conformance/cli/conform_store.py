@@ -15,14 +15,15 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.cli.record import make_security
 from kubeproof.conformance.report.store import format_store_result
+from kubeproof.conformance.run.findings import Version
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.impl.release import needs_progress_requests
+from kubeproof.impl.release import parse_version
 
 
-def _parse_need_of_progress(_context: click.Context, _parameter: click.Parameter, text: str | None) -> bool:
+def _parse_release(_context: click.Context, _parameter: click.Parameter, text: str | None) -> Version | None:
     try:
-        return text is None or needs_progress_requests(text)
+        return None if text is None else parse_version(text)
     except ValueError as error:
         raise InvalidInput("--release", None, str(error)) from None
 
@@ -57,9 +58,8 @@ def _parse_need_of_progress(_context: click.Context, _parameter: click.Parameter
 )
 @click.option(
     "--release",
-    "needs_progress",
     metavar="VERSION",
-    callback=_parse_need_of_progress,
+    callback=_parse_release,
     help="The Kubernetes that will use the store. Older ones work without progress requests. Default: a current one.",
 )
 @add_engine_options
@@ -73,7 +73,7 @@ def store(
     only: re.Pattern[str] | None,
     timeout: float,
     race_seconds: float,
-    needs_progress: bool,
+    release: Version | None,
     report: Report,
 ) -> int:
     """Check whether a store with etcd's API gives Kubernetes what it needs.
@@ -89,7 +89,7 @@ def store(
     from kubeproof.conformance.conform.store.result import KIND, Options, check_store
     from kubeproof.conformance.record.interruption import interrupt_on_signals
 
-    options = Options(make_security(cacert, cert, key, user), compact, only, timeout, race_seconds, needs_progress)
+    options = Options(make_security(cacert, cert, key, user), compact, only, timeout, race_seconds, release)
 
     def check(url: str, limits: Limits) -> Result:
         with interrupt_on_signals(), open_progress_line() as show:

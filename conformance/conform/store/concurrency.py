@@ -37,6 +37,9 @@ from kubeproof.impl.store.requests import TxnResponse
 RACES = 15
 REQUESTS = 150
 """The number of requests of each client."""
+SORTS = frozenset(("creation", "update", "deletion", "get", "list"))
+FURTHER_ROUNDS = 3
+"""So many more histories are recorded while a sort of request has had no success."""
 
 
 def check_one_winner(probe: Probe) -> None:
@@ -69,14 +72,21 @@ def _compete(probe: Probe, name: str, expected: int | None, start: Barrier, clie
 
 def check_linearizable(probe: Probe) -> None:
     """The reads and writes of concurrent clients have one order, which agrees with their revisions and with real time."""
+    succeeded: set[str] = set()
     for round_ in probe.repeat_race(CLIENTS * REQUESTS):
-        _check_history(probe, round_)
+        _check_history(probe, round_, succeeded)
+    for further in range(1, FURTHER_ROUNDS + 1):
+        if succeeded < SORTS:
+            probe.attempts += CLIENTS * REQUESTS
+            _check_history(probe, round_ + further, succeeded)
+    if missing := SORTS - succeeded:
+        raise Undecided(f"no concurrent {' or '.join(sorted(missing))} has succeeded")
 
 
-def _check_history(probe: Probe, round_: int) -> None:
+def _check_history(probe: Probe, round_: int, succeeded: set[str]) -> None:
     revision = probe.read().revision
     try:
-        recording = read_run("the history", iter([_write_run(_record(probe, round_), revision)]))
+        recording = read_run("the history", iter([_write_run(_record(probe, round_, succeeded), revision)]))
         for operation in recording.operations:  # Kubernetes reads no versions of objects, and kine has none.
             response = operation.answer
             results = (response.txn.results or ()) if response.txn else ()
@@ -93,8 +103,8 @@ def _check_history(probe: Probe, round_: int) -> None:
         raise Undecided(checked.not_judged[LINEARIZABLE])
 
 
-def _record(probe: Probe, round_: int) -> list[Event]:
-    """Return the requests and responses of concurrent clients, in real-time order."""
+def _record(probe: Probe, round_: int, succeeded: set[str]) -> list[Event]:
+    """Return the requests and responses of concurrent clients, in real-time order, and add the sorts that have `succeeded`."""
     probe.names.update(f"{round_}/{key}" for key in range(KEYS))
     events: list[tuple[tuple[int, int], Event]] = []
     omitted: set[tuple[int, int]] = set()
@@ -113,9 +123,19 @@ def _record(probe: Probe, round_: int) -> list[Event]:
             requests.learn(op, req, line["resp"])
             if _has_unused_header(line):
                 omitted.add((client, number))
+            elif op == "Txn" or line["resp"].get("kvs"):
+                succeeded.add(_classify(op, req))
 
     run_clients(send)
     return [event for exchange, event in events if exchange not in omitted]
+
+
+def _classify(op: str, req: JSON) -> str:
+    if op == "Range":
+        return "list" if "range_end" in req else "get"
+    if "request_delete_range" in req["success"][0]:
+        return "deletion"
+    return "update" if req["compare"][0]["mod_revision"] else "creation"
 
 
 def _has_unused_header(line: JSON) -> bool:

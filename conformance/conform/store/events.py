@@ -113,6 +113,8 @@ def check_watch_slow_reader(probe: Probe) -> None:
     random = Random(0)
     with probe.client.watch_with_small_window() as stream, open_watch(probe) as other:
         slow = WatchStream(probe, stream).create()
+        probe.put("pods/first")
+        slow.expect_changes()  # A watch that never works must not pass for one that has ended.
         with stream.pause():
             for _ in range(BACKLOG):
                 probe.put("pods/a", random.randbytes(BACKLOG_VALUE_BYTES))

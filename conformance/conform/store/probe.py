@@ -37,13 +37,15 @@ SHOWN_BYTES = 24
 class Violated(Exception):
     """The store has not done what is expected."""
 
+    code = ""
+
 
 class Undecided(Exception):
     """The check has not reached the situation that it is about."""
 
 
 class Ignored(Exception):
-    """The store lacks a feature, and Kubernetes works without it."""
+    """The store lacks a feature, and every release of Kubernetes works without it, or never uses it on this store."""
 
 
 class Entry(NamedTuple):
@@ -83,13 +85,14 @@ class Probe:
     """The keys of one check. Threads may share it, if each writes its own keys or uses `try_put`."""
 
     def __init__(
-        self, client: Client, prefix: str, timeout_s: float, limits: Limits, race_s: float = 0, needs_progress: bool = True
+        self, client: Client, prefix: str, timeout_s: float, limits: Limits, race_s: float = 0, version: str | None = None
     ) -> None:
         self.client = client
         self.prefix = prefix
         self.timeout_s = timeout_s
         self.limits = limits
-        self.needs_progress = needs_progress
+        self.version = version
+        """What the store has reported at the start, unless its Status has failed."""
         self.attempts = 0
         """How often the check has tried to provoke a race."""
         self._race_s = race_s

@@ -15,6 +15,7 @@ from statistics import median
 from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, Undecided, Violated, run_clients
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, Failed
+from kubeproof.conformance.run.findings import AnyFinding, Excuse, Releases
 from kubeproof.impl.etcd.requests import StatusRequest
 
 BLOCK_S = 3.0
@@ -23,6 +24,29 @@ WRITES = 40
 """The number of writes of each client."""
 LARGE_EVENTS = (100_000, 600_000, 1_000_000, 1_400_000)
 """The sizes of values in bytes. These are not repeated for longer, since each stays in the store until a compaction."""
+
+
+class NoRequests(Violated):
+    """The store reports no version of which Kubernetes requests progress."""
+
+    code = "no-requests"
+
+
+def _gets_no_requests(finding: AnyFinding, probe: Probe) -> bool:
+    return finding.code == NoRequests.code and not is_progress_requested(probe.version or "")
+
+
+EXCUSES = tuple(
+    Excuse(
+        "lists_from_store",
+        "Kubernetes requests no progress of this store, and lists from the store instead of its cache",
+        ("progress_requested",),
+        releases,
+        _gets_no_requests,
+    )
+    for releases in (Releases(fixed_in=(1, 32)), Releases((1, 33), (1, 34)))
+)
+"""In these releases `WatchList` is off by default (apiserver, pkg/features/kube_features.go, and storage/cacher/cacher.go)."""
 
 
 def is_progress_requested(version: str) -> bool:
@@ -37,9 +61,8 @@ def is_progress_requested(version: str) -> bool:
 
 def check_progress_requested(probe: Probe) -> None:
     """On request, all watches of a stream soon learn the latest revision, also if no key of theirs has changed."""
-    if probe.needs_progress and (why := _explain_no_requests(probe)):
-        raise Violated(f"{why}, and then rejects streaming lists and new watches with bookmarks; see --release for older ones")
-    _require_requests(probe)
+    if why := _explain_no_requests(probe):
+        raise NoRequests(f"{why}, and then rejects streaming lists and new watches with bookmarks; see --release for older ones")
     delays_s = []
     with open_watch(probe) as pods:
         idle = pods.stream.create("empty/")
@@ -122,7 +145,7 @@ def _explain_no_requests(probe: Probe) -> str:
     try:
         version = probe.call(StatusRequest()).version
     except Failed as failure:
-        if failure.is_transient or failure.code == PERMISSION_DENIED:
+        if failure.is_transient or failure.code == PERMISSION_DENIED or probe.version is not None:
             raise
         return f"Kubernetes requests no progress, since Status fails ({failure})"
     return "" if is_progress_requested(version) else f"Kubernetes requests no progress of version {version!r}"

@@ -18,10 +18,14 @@ from msgspec import UNSET
 
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS, Need
 from kubeproof.conformance.conform.store.probe import COMPACTED, Ignored, Probe, Undecided, Violated
+from kubeproof.conformance.conform.store.progress import EXCUSES
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAUTHENTICATED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
 from kubeproof.conformance.record.etcd.shared import PREFIX
+from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.store import IgnoredDifference, StoreDetails, StoreNeed
+from kubeproof.conformance.run.findings import Finding, Version, apply_excuses
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 
@@ -42,16 +46,15 @@ class Options(NamedTuple):
     timeout_s: float = 12.0
     race_s: float = 0.0
     """The time for which each check of a race is repeated."""
-    needs_progress: bool = True
-    """Whether the release of Kubernetes needs progress requests."""
+    release: Version | None = None
+    """The release of Kubernetes that will use the store. None stands for a current one."""
 
 
 class Row(NamedTuple):
-    """The verdict on a need, and what the store did if it does not hold."""
+    """The work on a need."""
 
     need: Need
-    verdict: str
-    message: str = ""
+    account: Account
     attempts: int = 0
 
 
@@ -67,26 +70,27 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
             try:
                 for need in _select(options):
                     if need in COMPACTION_NEEDS and not options.compact:
-                        rows.append(Row(need, Verdict.UNKNOWN, HOW_TO_COMPACT))
+                        rows.append(Row(need, _report_gap(need, GapKind.UNREAD, HOW_TO_COMPACT)))
                         continue
                     if announce:
                         announce(need.id)
-                    probe = Probe(
-                        client, f"{prefix}{need.id}/", options.timeout_s, limits, options.race_s, options.needs_progress
-                    )
+                    probe = Probe(client, f"{prefix}{need.id}/", options.timeout_s, limits, options.race_s, version)
                     probes.append(probe)
-                    row = _check(need, probe)
-                    rows.append(row._replace(attempts=probe.attempts))
+                    account = _check(need, probe, options.release)
+                    rows.append(Row(need, account, probe.attempts))
             finally:
                 leftover = _clean_up(probes)
     except NotReachable as problem:
         # The URL may contain a password, which `connect` has rejected.
         return Result(re.sub(r"(?<![^/])[^/]*@", "", url), KIND, Verdict.INVALID, message=shortened(str(problem)))
-    verdict, violated, message = _summarize(rows)
+    decision = decide(_combine(rows))
+    message = _summarize(decision)
     if leftover:
         message += f"; keys may be left under {prefix}: {leftover}"
-    details = _describe(version, prefix, rows)
-    return Result(url, KIND, verdict, violated, message, time.monotonic() - started, details)
+    needs = [*map(_describe, rows)]
+    differences = [IgnoredDifference(need.id, need.message) for need in needs if need.verdict == IGNORED]
+    details = StoreDetails(version=version, prefix=prefix, differences=differences, needs=needs)
+    return decision.make_result(url, KIND, details, message=message, seconds=time.monotonic() - started)
 
 
 def _select(options: Options) -> list[Need]:
@@ -111,23 +115,31 @@ def _check_access(url: str, client: Client, prefix: str) -> str | None:
     return None
 
 
-def _check(need: Need, probe: Probe) -> Row:
-    broken = IGNORED if need in EXTRAS else Verdict.VIOLATED
+def _check(need: Need, probe: Probe, release: Version | None) -> Account:
     try:
         need.check(probe)
     except Violated as violation:
-        return Row(need, broken, shortened(str(violation)))
+        finding: Finding[str, object] = Finding(need.id, shortened(str(violation)), violation.code, (probe.prefix,))
+        return Account(findings=[apply_excuses(finding, EXCUSES, release, probe)])
     except Ignored as difference:
-        return Row(need, IGNORED, shortened(str(difference)))
-    except (Undecided, LimitReached) as obstacle:
-        return Row(need, Verdict.UNKNOWN, shortened(str(obstacle)))
+        return Account(outside={need.id: shortened(str(difference))})
+    except Undecided as obstacle:
+        return _report_gap(need, GapKind.FAILED_WORK, str(obstacle))
+    except LimitReached as limit:
+        return _report_gap(need, GapKind.LIMIT, str(limit))
     except Failed as failure:
         if failure.code == DEADLINE_EXCEEDED:
-            return Row(need, Verdict.UNKNOWN, f"a request got no response within {probe.timeout_s:g} s (--timeout)")
+            return _report_gap(need, GapKind.LIMIT, f"a request got no response within {probe.timeout_s:g} s (--timeout)")
+        message = f"a request failed: {failure}"
         # Another client may compact the store at any time.
-        is_blameless = failure.is_transient or failure.code == PERMISSION_DENIED or str(failure) == COMPACTED
-        return Row(need, Verdict.UNKNOWN if is_blameless else broken, shortened(f"a request failed: {failure}"))
-    return Row(need, Verdict.HOLDS)
+        if failure.is_transient or failure.code == PERMISSION_DENIED or str(failure) == COMPACTED:
+            return _report_gap(need, GapKind.FAILED_WORK, message)
+        return Account(findings=[Finding(need.id, shortened(message), objects=(probe.prefix,))])
+    return Account(checked=[need.id])
+
+
+def _report_gap(need: Need, kind: GapKind, reason: str) -> Account:
+    return Account(gaps=[Gap(kind, shortened(reason), (need.id,))])
 
 
 def _clean_up(probes: Sequence[Probe]) -> str:
@@ -143,31 +155,33 @@ def _clean_up(probes: Sequence[Probe]) -> str:
     return problems[0] if problems else ""
 
 
-def _summarize(rows: Sequence[Row]) -> tuple[Verdict, str | None, str]:
-    """Return the verdict on the store, its first violated need, and the message."""
-    needed = [row for row in rows if row.need not in EXTRAS and row.verdict != IGNORED]
-    violated = [row for row in needed if row.verdict == Verdict.VIOLATED]
-    unknown = [row for row in needed if row.verdict == Verdict.UNKNOWN]
-    if violated:
-        return Verdict.VIOLATED, violated[0].need.id, violated[0].message
-    if unknown:
-        held = len(needed) - len(unknown)
-        return Verdict.UNKNOWN, None, f"{held} of {len(needed)} needs hold; {unknown[0].need.id} is unknown: {unknown[0].message}"
-    if not needed:
-        return Verdict.UNKNOWN, None, "none of the selected rows is a need that Kubernetes has of this store"
-    return Verdict.HOLDS, None, "the store meets each checked need of Kubernetes"
+def _combine(rows: Sequence[Row]) -> Account:
+    """Return the account of the store. The extras lie outside the claim."""
+    account = Account()
+    for row in rows:
+        if row.need not in EXTRAS:
+            account.extend(row.account)
+    return account
 
 
-def _describe(version: str | None, prefix: str, rows: Sequence[Row]) -> StoreDetails:
-    needed = [row for row in rows if row.need not in EXTRAS]
-    return StoreDetails(
-        version=version,
-        prefix=prefix,
-        properties={row.need.id: Verdict(row.verdict) for row in needed if row.verdict != IGNORED},
-        not_judged={row.need.id: row.message for row in needed if row.verdict in (Verdict.UNKNOWN, IGNORED)},
-        differences=[IgnoredDifference(row.need.id, row.message) for row in rows if row.verdict == IGNORED],
-        needs=[
-            StoreNeed(need.id, str(verdict), message, need not in EXTRAS, need.reason, need.source, attempts or UNSET)
-            for need, verdict, message, attempts in rows
-        ],
-    )
+def _summarize(decision: Decision) -> str:
+    verdicts = decision.properties
+    if decision.violations:
+        return decision.explain()
+    if unknown := [id_ for id_, verdict in verdicts.items() if verdict is Verdict.UNKNOWN]:
+        first = next(id_ for gap in decision.gaps for id_ in gap.properties or ())
+        return f"{len(verdicts) - len(unknown)} of {len(verdicts)} needs hold; {first} is unknown: {decision.not_judged[first]}"
+    if not verdicts:
+        return "none of the selected rows is a need that Kubernetes has of this store"
+    return "the store meets each checked need of Kubernetes"
+
+
+def _describe(row: Row) -> StoreNeed:
+    need = row.need
+    decision = decide(row.account)
+    is_needed = need not in EXTRAS
+    label = str(decision.properties.get(need.id, IGNORED))
+    if decision.violations and not is_needed:
+        label = IGNORED
+    message = decision.not_judged.get(need.id) or decision.explain()
+    return StoreNeed(need.id, label, message, is_needed, need.reason, need.source, row.attempts or UNSET)

@@ -24,7 +24,7 @@ from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.impl.etcd.requests import StatusRequest
-from kubeproof.impl.release import needs_progress_requests
+from kubeproof.impl.release import parse_version
 from kubeproof.impl.store import requests as etcd
 from tests.conformance.conform.store_faults import (
     FAULTS,
@@ -174,7 +174,33 @@ def test_progress_is_not_needed_of_a_version_that_gets_no_requests(check):
     ("release", "verdict"), [("1.31", "holds"), ("1.32", "violated"), ("v1.33.2+k3s1", "holds"), ("1.34", "violated")]
 )
 def test_only_releases_with_streaming_lists_need_progress_requests(check, release, verdict):
-    assert check(OldVersion, "create|progress_requested", needs_progress=needs_progress_requests(release)).verdict == verdict
+    assert check(OldVersion, "create|progress_requested", release=parse_version(release)).verdict == verdict
+
+
+@pytest.mark.parametrize("excuse", progress.EXCUSES, ids=lambda excuse: str(excuse.releases))
+def test_an_older_release_excuses_only_a_store_that_gets_no_requests(check, monkeypatch, excuse):
+    release = excuse.releases.since or (1, 31)
+    [row] = check(OldVersion, "progress_requested", release=release).details.needs
+    assert row.verdict == "ignored"
+    assert excuse.effect in row.message
+    monkeypatch.setattr(progress, "BLOCK_S", -1)
+    assert check(Proxy, "progress_requested", release=release).verdict == "violated"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("rejected", "sort"), [(etcd.PutRequest, "creation"), (etcd.DeleteRangeRequest, "deletion")])
+def test_a_history_without_successful_writes_does_not_hold(check, client, monkeypatch, rejected, sort):
+    class Rejecting(Proxy):
+        def txn(self, request):
+            if isinstance(request.success[0], rejected):
+                request = request._replace(compare=(request.compare[0]._replace(mod_revision=1),))
+            return self.forward(request)
+
+    monkeypatch.setattr(concurrency, "REQUESTS", 10)
+    checked = check(Rejecting, "linearizable")
+    client.call(etcd.DeleteRangeRequest(b"/kubeproof/", b"/kubeproof0"))
+    assert checked.verdict == "unknown"
+    assert sort in checked.message
 
 
 def test_a_backlog_may_take_longer_than_the_timeout(check, monkeypatch):
