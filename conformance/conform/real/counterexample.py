@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.conform.real.requests import RESOURCES, find_target, summarize
+from kubeproof.conformance.conform.real.requests import RESOURCES, find_target
+from kubeproof.conformance.conform.real.shapes import is_complete
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error, read_blocks
@@ -22,7 +23,6 @@ from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.impl.client.requests import Object
 
 SYSTEM = "failover"
 
@@ -98,14 +98,6 @@ def _read_step(path: str, line: int, args: Mapping[str, Any]) -> Step:
         if request.method == "POST" and not isinstance(fields.at(request.body, "metadata"), dict):
             raise InvalidInput(path, line, f"args.requests: expected a body with metadata for POST {request.path}")
     objects = [*step.objects, *(request.object for request in step.requests if request.object is not None)]
-    if not all(map(_is_complete, objects)):
+    if not all(map(is_complete, objects)):
         raise InvalidInput(path, line, f"args: expected whole objects with a name, a uid and a kind of {', '.join(RESOURCES)}")
     return step
-
-
-def _is_complete(value: Object) -> bool:
-    try:
-        summarize(value, with_status=True)
-        return value["kind"] in RESOURCES and all(isinstance(value["metadata"][field], str) for field in ("name", "uid"))
-    except (KeyError, TypeError, AttributeError):
-        return False
