@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -36,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.topology import it
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.outages import CONTROL_PLANE_ROLES
-from kubeproof.impl.apiserver.schema import repeated_keys
+from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import FEATURES_SINCE, Release
 
 API_WRITES = "api-writes"
@@ -115,9 +114,8 @@ def _find_description(source: str | Printed, limits: Limits) -> Document | None:
         return None
     if second := next(documents, None):
         raise second.origin.make_error("expected one document: name the files of other objects in `workloads` or `from`")
-    for problem in repeated_keys(first.origin.text):
-        line, key = re.split(r": key | already", problem.removeprefix("line "))[:2]
-        raise InvalidInput(first.origin.file, first.origin.first_line + int(line) - 1, f"expected the key {key} only once")
+    for line, key in find_repeated_keys(first.origin.text):
+        raise InvalidInput(first.origin.file, first.origin.first_line + line - 1, f"expected the key {key} only once")
     return first
 
 

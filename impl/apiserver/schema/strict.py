@@ -28,6 +28,11 @@ def unknown_path(problem: str) -> str:
 
 def repeated_keys(text: str) -> Iterator[str]:
     """The duplicate fields in a JSON text, with their lines, as Go's YAML library reports them."""
+    return (f"line {line}: key {key} already set in map" for line, key in find_repeated_keys(text))
+
+
+def find_repeated_keys(text: str) -> Iterator[tuple[int, str]]:
+    """Yield the line and the quoted name of each duplicate field in a JSON text."""
     line, objects = 1, list[set[str]]()
     for found in KEY_OR_BRACE.finditer(text):
         if found[0] == "\n":
@@ -38,7 +43,7 @@ def repeated_keys(text: str) -> Iterator[str]:
             objects.pop()
         elif found[2]:
             if found[1] in objects[-1]:
-                yield f"line {line}: key {found[1]} already set in map"
+                yield line, found[1]
             objects[-1].add(found[1])
 
 
