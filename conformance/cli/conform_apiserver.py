@@ -122,7 +122,7 @@ def apiserver(
     require_extra("server", "kubeproof conform apiserver")
     from kubeproof.conformance.conform.apiserver.campaign import Plan
     from kubeproof.conformance.conform.apiserver.cluster import Setup
-    from kubeproof.conformance.conform.apiserver.guarantees import HAZARDS
+    from kubeproof.conformance.conform.apiserver.hazards import HAZARDS
     from kubeproof.conformance.conform.apiserver.resources import read_object
     from kubeproof.conformance.conform.apiserver.result import KIND, check_api_servers
     from kubeproof.conformance.record.interruption import interrupt_on_signals

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from kubeproof.conformance.conform.apiserver import faults
 from kubeproof.conformance.conform.apiserver.client import Address
 from kubeproof.conformance.conform.apiserver.cluster import Cluster, Setup, start_cluster
-from kubeproof.conformance.conform.apiserver.faults import COMPACT_DELETION, NEW_LEADER, UNDER_LOAD, Target
+from kubeproof.conformance.conform.apiserver.faults import COMPACT_DELETION, NEW_LEADER, UNDER_LOAD, CompactedDeletion, Target
 from kubeproof.conformance.conform.apiserver.journal import Journal
 from kubeproof.conformance.conform.apiserver.load import run_load
 from kubeproof.conformance.conform.apiserver.probes import probe_timeouts
@@ -31,6 +31,7 @@ from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
@@ -65,7 +66,10 @@ class Record:
     faults: list[str] = field(default_factory=list)
     races: int = 0
     held_calls: int = 0
-    obstacle: str = ""
+    compacted: list[CompactedDeletion] = field(default_factory=list)
+    gaps: list[Gap] = field(default_factory=list)
+    """The work that has not succeeded."""
+    obstacle: Gap | None = None
     """Why the test is incomplete, if it is."""
     leftovers: Sequence[str] = ()
 
@@ -85,7 +89,8 @@ def run_campaign(plan: Plan, limits: Limits, announce: Callable[[str], None]) ->
                     record.cluster.require_running()  # A crash explains more than the timeout that it has caused.
                 raise
     except (Inconclusive, LimitReached, EtcdFailed, Failed) as obstacle:
-        record.obstacle = str(obstacle)
+        kind = GapKind.LIMIT if isinstance(obstacle, LimitReached) else GapKind.FAILED_WORK
+        record.obstacle = Gap(kind, f"the test is incomplete: {obstacle}")
     return record
 
 
@@ -109,6 +114,7 @@ def _set_up(plan: Plan, record: Record, limits: Limits, stack: ExitStack) -> Tes
 
 def _tear_down(bed: Testbed, record: Record) -> None:
     with defer_signals():
+        record.gaps += bed.tally.gaps
         bed.close()
         if record.cluster is None:
             record.leftovers = bed.remove_namespaces()
@@ -145,13 +151,14 @@ class _Campaign(NamedTuple):
                 probe_timeouts(bed, record.survey, namespace)
                 for number in range(plan.rounds):
                     bed.sleep(plan.seconds)
+                    bed.finish_phase("among concurrent clients")
                     self._inject_faults(namespace, plan.seed + number)
             announce("each form of read, again")
             survey_reads(bed, record.survey, namespace)
         if COMPACT_DELETION in plan.faults:
             announce(COMPACT_DELETION)
             with bed.open_namespace("compaction") as namespace:
-                faults.compact_deletion(self._choose_target(namespace, plan.seed))
+                faults.compact_deletion(self._choose_target(namespace, plan.seed), record.compacted)
             record.faults.append(COMPACT_DELETION)
 
     def _run_races(self, namespace: str) -> None:
@@ -165,7 +172,8 @@ class _Campaign(NamedTuple):
                 record.held_calls += 1
             self.announce(f"race {record.races}")
         if proxy and not record.held_calls:
-            record.obstacle = "no call to the store has NAMESPACE/NAME in its key, so none was held; omit that with --no-races"
+            reason = "no call to the store has NAMESPACE/NAME in its key, so none was held; omit that with --no-races"
+            record.gaps.append(Gap(GapKind.FAILED_WORK, reason))
 
     def _inject_faults(self, namespace: str, first_turn: int) -> None:
         plan, bed, record, announce = self
@@ -177,11 +185,13 @@ class _Campaign(NamedTuple):
                     bed, record.survey, namespace, fault.start(target), fault.sentence, target.server.name, plan.seconds
                 )
                 record.faults.append(name)
+                bed.finish_phase(f"after the fault {name}")
         for name, command in plan.commands.items():
             announce(name)
             running = faults.run_command(bed, name, command)
             faults.inject(bed, record.survey, namespace, running, f"the command of {name} runs", "", plan.seconds)
             record.faults.append(name)
+            bed.finish_phase(f"after the fault {name}")
 
     def _choose_target(self, namespace: str, turn: int) -> Target:
         cluster = self.record.cluster

@@ -29,8 +29,6 @@ from kubeproof.impl.store.requests import CompactionRequest, RangeRequest
 
 NEW_LEADER = "new-leader"
 COMPACT_DELETION = "compact-deletion"
-COMPACTED = "compacted"
-"""How the names of the objects start whose deletions are compacted."""
 DELAY_S = 0.1
 HELD_WATCHES = Disturbance(holds_watches=True)
 
@@ -142,24 +140,34 @@ def inject(
     suspects = [server] if server else bed.servers
     probes = [Probe(bed, survey, suspect, marker) for suspect in suspects for marker in markers]
     started = bed.journal.read_clock()
-    with fault:
-        threads = [probe.start() for probe in probes]
-        bed.wait(lambda: not any(thread.is_alive() for thread in threads), seconds)
-        bed.sleep(seconds)
-    bed.journal.add_fault(server or "cluster", started, sentence)
-    bed.settle()
+    with bed.tally.suspend():
+        with fault:
+            threads = [probe.start() for probe in probes]
+            bed.wait(lambda: not any(thread.is_alive() for thread in threads), seconds)
+            bed.sleep(seconds)
+        bed.journal.add_fault(server or "cluster", started, sentence)
+        bed.settle()
     for probe in probes:
         probe.finish()
 
 
-def compact_deletion(target: Target) -> None:
+class CompactedDeletion(NamedTuple):
+    """The deletion that a server has missed, from the time `started` on."""
+
+    server: str
+    address: Address
+    started: float
+
+
+def compact_deletion(target: Target, deleted: list[CompactedDeletion]) -> None:
     """Compact the store at a deletion that is the very first revision which a server has missed (etcd#18089).
 
     No other write may come between, so the load must not run. The servers' own writes are rare, and cause another attempt.
+    The deletion is added to `deleted` before the recovery, which may fail.
     """
     bed, _, server, marker = target
     for _ in range(10):
-        change = writes.Change(bed.make_address(marker.resource, marker.namespace, COMPACTED), bed.client.make_mark())
+        change = writes.Change(bed.make_address(marker.resource, marker.namespace, "compacted"), bed.client.make_mark())
         # Deleting a pod takes two revisions, while removing the last finalizer takes one for every kind.
         bed.client.send(server.name, writes.create(change, finalizers=[writes.FINALIZER]))
         before = bed.client.send(server.name, writes.delete(change)).version
@@ -171,11 +179,13 @@ def compact_deletion(target: Target) -> None:
                 if store.call(RangeRequest(b"/registry/health")).header.revision != before + 1:
                     continue
             _compact_store(server, before + 1)
+            deleted.append(CompactedDeletion(server.name, change.address, started))
             server.proxy.reset()
         bed.journal.add_fault(server.name, started, "it misses a deletion, at which the store is then compacted")
         _wait_for_new_list(target)
         bed.settle()
-        bed.client.send(server.name, Request("list", marker.collection, {"resourceVersion": "0"}))
+        cached = bed.client.send(server.name, Request("list", marker.collection, {"resourceVersion": "0"}))
+        cached.entry.require("list of any version")
         return
     raise Inconclusive(f"{COMPACT_DELETION}: no deletion got the store's next revision; omit this fault with --faults")
 

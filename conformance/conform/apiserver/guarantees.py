@@ -1,108 +1,122 @@
-"""Decides each guarantee from the record of a test, and tells violations from known hazards.
+"""Turns the record of a test into the account of its guarantees, and the decision on that into rows.
 
-The guarantees are properties of `kubeproof check`, which decides them for each Run. A row holds only if it does in all.
-
-The etcd that the test starts is not its subject. So the known flaws of an old etcd are hazards there, and violations with
-`--store` or `--context`.
+The guarantees are properties of `kubeproof check`, which checks them for each Run. A row holds only if it does in all, and if
+the work that it rests on has succeeded (work.py).
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.conform.apiserver.campaign import Record
-from kubeproof.conformance.conform.apiserver.faults import COMPACTED
+from kubeproof.conformance.conform.apiserver.hazards import excuse_old_etcd
 from kubeproof.conformance.conform.apiserver.journal import Entry
 from kubeproof.conformance.conform.apiserver.resources import NAMESPACES
-from kubeproof.conformance.conform.apiserver.shrinking import Finding, check_entries
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, check_entries
+from kubeproof.conformance.run.decision import Account, Decision
 from kubeproof.conformance.run.details.apiserver import Guarantee
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.systems.kubernetes.logs import hazards
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SPARES_OLD_ETCD, SUCCEEDS, Property
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
-from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE, lacks_fix
+from kubeproof.conformance.systems.kubernetes.logs.rules.trials import BLAMELESS
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 GENERATION = "generation_counts_changes"
 HAZARD = "hazard"
 """The verdict of a row that only known hazards violate."""
-LOSES_DELETION = "old_etcd_loses_deletion"
-FAILS_WATCHES = "old_etcd_fails_watches"
-HAZARDS = {id_: hazard.effect for id_, hazard in hazards.HAZARDS.items()} | {
-    LOSES_DELETION: "etcd before 3.4.34 and 3.5.16 hides a compacted deletion, so a cache keeps the object (etcd#18089).",
-    FAILS_WATCHES: "On etcd before 3.4.31 and 3.5.13, streaming lists fail, and so do the watches that a server turns into them.",
-}
-KEEPS_DELETIONS_SINCE = ((3, 4, 34), (3, 5, 16))
 
 
 @dataclass
 class Assessment:
-    """The guarantees that apply, and by their ids the comparisons, and why some are undecided or do not apply."""
+    """The guarantees of a test, and what is known of them. The `findings` have their excuses, also forbidden ones."""
 
     guarantees: list[Property] = field(default_factory=lambda: [*OF_API_SERVERS, SUCCEEDS])
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[JournalFinding] = field(default_factory=list)
     comparisons: Counter[str] = field(default_factory=Counter)
-    doubts: dict[str, str] = field(default_factory=dict)
-    irrelevant: dict[str, str] = field(default_factory=dict)
+    gaps: list[Gap] = field(default_factory=list)
+    outside: dict[str, str] = field(default_factory=dict)
 
-    def list_rows(self, allowed: Collection[str]) -> list[Guarantee]:
-        """Return a row for each guarantee. The hazards that are `allowed` violate none."""
+    def make_account(self, forbidden: Collection[str]) -> Account:
+        """Return the account, in which the hazards that are `forbidden` excuse nothing."""
+        account = Account(gaps=[*self.gaps], outside=self.outside)
+        for guarantee in self.guarantees:
+            if self.comparisons[guarantee.id]:
+                account.checked.append(guarantee.id)
+            else:
+                account.gaps.append(Gap(GapKind.FAILED_WORK, f"it needs {guarantee.needs}", (guarantee.id,)))
+        for finding in self.findings:
+            is_forbidden = finding.excuse is not None and finding.excuse.id in forbidden
+            account.findings.append(finding._replace(excuse=None) if is_forbidden else finding)
+        return account
+
+    def list_rows(self, decision: Decision) -> list[Guarantee]:
+        """Return a row for each guarantee."""
         return [
-            Guarantee(guarantee.id, *self._decide(guarantee, allowed), self.comparisons[guarantee.id], guarantee.sentence)
+            Guarantee(guarantee.id, *self._describe(guarantee.id, decision), self.comparisons[guarantee.id], guarantee.sentence)
             for guarantee in self.guarantees
-            if guarantee.id not in self.irrelevant
         ]
 
-    def _decide(self, guarantee: Property, allowed: Collection[str]) -> tuple[str, str]:
-        findings = [finding for finding in self.findings if finding.property == guarantee.id]
-        for finding in findings:
-            if finding.hazard not in allowed:
-                return Verdict.VIOLATED.value, finding.reason
-        if guarantee.id in self.doubts:
-            return Verdict.UNKNOWN.value, self.doubts[guarantee.id]
-        if findings:
-            return HAZARD, f"holds but for {', '.join(sorted({finding.hazard for finding in findings}))}"
-        if not self.comparisons[guarantee.id]:
-            return Verdict.UNKNOWN.value, f"it needs {guarantee.needs}"
-        return Verdict.HOLDS.value, ""
+    def _describe(self, id_: str, decision: Decision) -> tuple[str, str]:
+        if id_ not in decision.properties:
+            ids = {finding.excuse.id for finding in self.findings if finding.property == id_ and finding.excuse}
+            return HAZARD, f"holds but for {', '.join(sorted(ids))}"
+        messages = (finding.message for finding in decision.violations if finding.property == id_)
+        return decision.properties[id_].value, next(messages, decision.not_judged.get(id_, ""))
 
 
 def assess(record: Record, runs: Mapping[str, Sequence[Entry]]) -> Assessment:
     """Check each Run."""
     assessment = Assessment()
-    for resource, entries in runs.items():
-        _add_rules(assessment, resource, entries)
     if runs and not any(at(entry.args, "responseObject", "metadata", "generation") == 1 for entry in record.journal.entries):
-        assessment.irrelevant[GENERATION] = "the objects of these resources have no generation"
-    if record.cluster and record.cluster.etcd:
-        version = record.cluster.etcd.version
-        assessment.findings = [_blame_etcd(finding, version) for finding in assessment.findings]
+        assessment.outside[GENERATION] = "the objects of these resources have no generation"
+        assessment.guarantees = [guarantee for guarantee in assessment.guarantees if guarantee.id != GENERATION]
     if STORE in runs:
         assessment.guarantees.append(SPARES_OLD_ETCD)
+    ids = tuple(guarantee.id for guarantee in assessment.guarantees)
+    # Missing work also concerns the guarantees that have a hazard.
+    for gap in filter(None, (record.obstacle, *dict.fromkeys(record.gaps))):
+        assessment.gaps.append(gap._replace(properties=gap.properties or ids))
+    for resource, entries in runs.items():
+        _add_rules(assessment, resource, entries, ids)
+        assessment.gaps += _list_blameless_failures(entries)
+    assessment.findings = [excuse_old_etcd(finding, record) for finding in assessment.findings]
+    assessment.findings.sort(key=lambda finding: ids.index(finding.property))
     return assessment
 
 
-def _add_rules(assessment: Assessment, resource: str, entries: Sequence[Entry]) -> None:
+def _add_rules(assessment: Assessment, resource: str, entries: Sequence[Entry], ids: tuple[str, ...]) -> None:
     try:
-        verdicts, findings = check_entries(f"{resource}.ndjson", entries)
+        checked, findings = check_entries(f"{resource}.ndjson", entries)
     except InvalidInput as problem:
-        assessment.doubts |= {guarantee.id: f"a response is malformed: {problem}" for guarantee in assessment.guarantees}
+        assessment.gaps.append(Gap(GapKind.UNREAD, f"a response is malformed: {problem}", ids))
         return
-    assert isinstance(verdicts.details, CheckDetails)
-    decision = decide(verdicts.account)
-    comparisons = verdicts.details.comparisons or {}
-    assessment.findings += [finding for finding in findings if finding.property in comparisons]
+    assert isinstance(checked.details, CheckDetails)
+    comparisons = checked.details.comparisons or {}
+    assessment.findings += [finding for finding in findings if finding.property in ids]
     for id_ in _list_decided_by(resource):
         count = comparisons.get(id_, 0)
-        assessment.comparisons[id_] += count
-        is_undecided = decision.properties.get(id_, Verdict.UNKNOWN) is Verdict.UNKNOWN
         is_optional = id_ == GENERATION or resource == NAMESPACES.name
-        if is_undecided and (count or not is_optional):
-            assessment.doubts[id_] = f"{resource}: {decision.not_judged.get(id_)}"
+        if id_ not in ids or (is_optional and not count):
+            continue
+        assessment.comparisons[id_] += count
+        reasons = [gap.reason for gap in checked.account.gaps if gap.properties is None or id_ in gap.properties]
+        # A log may lack what a property needs, but a test must have provided it.
+        if id_ not in checked.account.checked:
+            reasons.append(checked.account.outside.get(id_, "it was not checked"))
+        assessment.gaps += [Gap(GapKind.UNSETTLED, f"{resource}: {reason}", (id_,)) for reason in reasons]
+
+
+def _list_blameless_failures(entries: Sequence[Entry]) -> Iterator[Gap]:
+    """Yield the required requests that may have met overload. The rules omit them after a violation, which may yet be excused."""
+    for entry in entries:
+        code = at(entry.args, "responseStatus", "code") or at(entry.args, "object", "code")
+        if "required" in entry.args and code in BLAMELESS:
+            reason = f"{entry.args['required'].form} ({entry.resource}): {entry.server} responds with {code}"
+            yield Gap(GapKind.FAILED_WORK, reason, (SUCCEEDS.id,))
 
 
 def _list_decided_by(resource: str) -> list[str]:
@@ -112,14 +126,3 @@ def _list_decided_by(resource: str) -> list[str]:
     if resource == NAMESPACES.name:  # Its few requests must not stand in for those of the resources under test.
         return [SUCCEEDS.id]
     return [guarantee.id for guarantee in (*OF_API_SERVERS, SUCCEEDS)]
-
-
-def _blame_etcd(finding: Finding, version: str) -> Finding:
-    """Mark a finding as a hazard if this version of etcd explains it."""
-    is_about_deletion = f"/{COMPACTED}-" in finding.reason
-    if is_about_deletion and lacks_fix(version, KEEPS_DELETIONS_SINCE):
-        return finding._replace(hazard=LOSES_DELETION)
-    lacks_progress = finding.property == SUCCEEDS.id and "RequestWatchProgress" in finding.reason
-    if lacks_progress and lacks_fix(version, ORDERS_PROGRESS_SINCE):
-        return finding._replace(hazard=FAILS_WATCHES)
-    return finding

@@ -2,21 +2,24 @@
 
 They share a few names, so that they collide often. Each pauses between requests: bugs come from overlapping requests and from
 faults, not from throughput, and the test should not overload a cluster that others use.
+
+Each phase needs a success of each verb (work.py). That is not left to luck: clients first do the work that is due.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from random import Random
 from threading import Event
 
-from kubeproof.conformance.conform.apiserver.client import Address, Client, Request
+from kubeproof.conformance.conform.apiserver.client import WRITE_METHODS, Address, Client, Request, Response
 from kubeproof.conformance.conform.apiserver.reads import READS, RESUMED_WATCH, WATCHES, Read, iter_pages
 from kubeproof.conformance.conform.apiserver.resources import Resource
 from kubeproof.conformance.conform.apiserver.survey import Survey
 from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
+from kubeproof.conformance.conform.apiserver.work import Work
 from kubeproof.conformance.conform.apiserver.writes import BLUE, RED, Change, State, delete_by_colour, list_writes, read_state
 from kubeproof.impl.client.requests import Object
 
@@ -24,6 +27,8 @@ NAMES = ("a", "a-a", "ab", "b")
 """Some are prefixes of others, which a store's ranges must keep apart."""
 TICK_S = 0.3
 """Clients start their requests at multiples of this, so that they overlap although they are few."""
+Act = Callable[[Client, str, Address, str, Random], None]
+"""A client's turn, given its server, an object, and the verb that is due or ""."""
 
 
 class _Load:
@@ -40,48 +45,78 @@ class _Load:
             resource: [bed.touch(bed.servers[0], Address(resource, namespaces[0], MARKER))] for resource in bed.resources
         }
 
-    def repeat(self, name: str, server: str, act: Callable[[Client, str, Address, Random], None]) -> None:
+    def list_work(self) -> Iterator[Work]:
+        """Yield each verb that a resource offers, for each server."""
+        for resource in self._bed.resources:
+            optional = {form.optional_verb for form in self._survey.select(resource, list_writes(resource))} - {""}
+            for verb in ("create", "patch", "delete", "get", "list", "watch", *optional):
+                yield from (Work(server, resource.name, verb) for server in self._bed.servers)
+
+    def repeat(self, name: str, server: str, verbs: Collection[str], act: Act) -> None:
         """Run one client. Half of its requests are for the object that all clients prefer at that tick."""
         random = Random(f"{self._seed} {name}")
         read_clock = self._bed.journal.read_clock
         with self._bed.make_client(name) as client:
             while not self.stopped.wait(TICK_S - read_clock() % TICK_S):
                 common = Random(f"{self._seed} {round(read_clock() / TICK_S)}")
-                act(client, server, random.choice((random, common)).choice(self._addresses), random)
+                choices = self._list_due(server, verbs) or [(address, "") for address in self._addresses]
+                act(client, server, *random.choice((random, common)).choice(choices), random)
 
-    def write(self, client: Client, server: str, address: Address, random: Random) -> None:
+    def _list_due(self, server: str, verbs: Collection[str]) -> list[tuple[Address, str]]:
+        """Return the verbs that are due, each with the objects for which it should succeed."""
+        return [
+            (address, verb)
+            for address in self._addresses
+            for verb in verbs
+            if Work(server, address.resource.name, verb) in self._bed.tally.due
+            if (address not in self._copies) == (verb == "create")
+        ]
+
+    def write(self, client: Client, server: str, address: Address, due: str, random: Random) -> None:
         resource = address.resource
         known = self._copies.get(address, {})
         forms = self._survey.select(resource, list_writes(resource))
         state = read_state(known)
-        if known and random.random() < 0.3:
+        if known and due:
+            state = State.PLAIN
+        elif known and random.random() < 0.3:
             state = random.choice((State.ABSENT, State.PLAIN, State.PLAIN))
-        builders = [form.build for form in forms if form.state is state]
-        if not builders:
-            return
         change = Change(address, client.make_mark(), known, random.choice((RED, BLUE)))
-        request = random.choice(builders)(change)
+        requests = [form.build(change) for form in forms if form.state is state]
+        if due:
+            requests = [request for request in requests if request.verb == due and "dryRun" not in request.query]
+        if not requests:
+            return
+        request = random.choice(requests)
         if request.verb == "deletecollection" and random.random() < 0.5:
             request = delete_by_colour(change)
         response = client.send(server, request)
+        self._count(request, response)
         is_stored = request.verb in ("create", "update", "patch") and "dryRun" not in request.query
         if not (response.is_success and is_stored) or state is State.TERMINATING:
-            response = client.send(server, Request("get", address))
+            request = Request("get", address)
+            response = client.send(server, request)
+            self._bed.tally.check_response(request, response)
         if response.version:
             self._copies[address] = response.body
             self._versions[resource].append(response.version)
         elif response.code == 404:
             self._copies.pop(address, None)
 
-    def read(self, client: Client, server: str, address: Address, random: Random) -> None:
-        if form := self._choose_form(address.resource, READS, random):
+    def read(self, client: Client, server: str, address: Address, due: str, random: Random) -> None:
+        forms = [form for form in READS if due in ("", form.verb)]
+        if form := self._choose_form(address.resource, forms, random):
             request = form.build(address, self._choose_version(address.resource, random))
-            for _ in iter_pages(client, request, lambda: random.choice((server, server, *self._bed.servers))):
+            for response in iter_pages(client, request, lambda: random.choice((server, server, *self._bed.servers))):
+                self._count(request, response)
                 if self.stopped.wait(random.choice((0, TICK_S))):
                     return
 
-    def watch(self, client: Client, server: str, address: Address, random: Random) -> None:
+    def watch(self, client: Client, server: str, address: Address, due: str, random: Random) -> None:
         """Watch for a while, and then resume on any server."""
+        if due:
+            self._follow(client, server, RESUMED_WATCH.build(address, self._versions[address.resource][-1]), random)
+            return
         form = self._choose_form(address.resource, WATCHES, random)
         if form is None:
             return
@@ -94,8 +129,16 @@ class _Load:
         # kube-apiserver sends a bookmark two seconds before the timeout.
         watch = self._bed.start_watch(client.name, server, request.add_query({"timeoutSeconds": "3"}))
         self.stopped.wait(random.choice((0.5, 1, 3)))
+        self._bed.tally.check_watch(watch)
         watch.close()
+        if watch.has_objects:
+            self._bed.tally.count_success(Work.of(server, request), watch.started)
         return watch.reached
+
+    def _count(self, request: Request, response: Response) -> None:
+        self._bed.tally.check_response(request, response)
+        if response.is_success and "dryRun" not in request.query:
+            self._bed.tally.count_success(Work.of(response.entry.server, request), response.entry.started)
 
     def _choose_form(self, resource: Resource, forms: Sequence[Read], random: Random) -> Read | None:
         working = self._survey.select(resource, forms)
@@ -114,11 +157,17 @@ class _Load:
 def run_load(bed: Testbed, survey: Survey, namespaces: Sequence[str], seed: str) -> Iterator[None]:
     """Keep the clients running for a block."""
     load = _Load(bed, survey, namespaces, seed)
+    roles: list[tuple[str, Collection[str], Act, int]] = [
+        ("writer", WRITE_METHODS, load.write, 2),
+        ("reader", ("get", "list"), load.read, 1),
+        ("watcher", ("watch",), load.watch, 2),
+    ]
+    bed.tally.expect(load.list_work())
     threads = []
     try:
-        for role, act, count in (("writer", load.write, 2), ("reader", load.read, 1), ("watcher", load.watch, 2)):
+        for role, verbs, act, count in roles:
             for number, server in enumerate(bed.servers * count, 1):
-                threads.append(bed.spawn(partial(load.repeat, f"{role}-{number}", server, act)))
+                threads.append(bed.spawn(partial(load.repeat, f"{role}-{number}", server, verbs, act)))
         yield
     finally:
         load.stopped.set()

@@ -12,7 +12,7 @@ from functools import partial
 from threading import Thread
 
 from kubeproof.conformance.conform.apiserver import writes
-from kubeproof.conformance.conform.apiserver.client import Address, Request
+from kubeproof.conformance.conform.apiserver.client import Address, Request, Response
 from kubeproof.conformance.conform.apiserver.reads import PAGED_LIST, READS, RESUMED_WATCH, WATCHES, Read, iter_pages
 from kubeproof.conformance.conform.apiserver.survey import Survey, wait_for_watches
 from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
@@ -59,6 +59,7 @@ class Probe:
         version = bed.touch(self._server, self._marker)
         wait_for_watches(bed, dict.fromkeys(self._watches, version))
         for watch in self._watches:
+            bed.tally.check_watch(watch)
             watch.close(awaited=version)
 
     def _send(self, forms: Sequence[Read], version: int) -> None:
@@ -67,7 +68,10 @@ class Probe:
             if form.verb == "watch":
                 self._watches.append(self._bed.start_watch("prober", self._server, request))
             else:
-                self._threads.append(self._bed.spawn(partial(_read, self._bed, self._server, request)))
+                self._threads.append(self._bed.spawn(partial(self._read, request)))
+
+    def _read(self, request: Request) -> None:
+        self._bed.tally.check_response(request, _read(self._bed, self._server, request))
 
 
 def probe_timeouts(bed: Testbed, survey: Survey, namespace: str) -> None:
@@ -87,9 +91,10 @@ def probe_timeouts(bed: Testbed, survey: Survey, namespace: str) -> None:
     bed.join(threads)
     bed.wait(lambda: all(watch.ended.is_set() for watch in watches))
     for watch in watches:
+        bed.tally.check_watch(watch)
         watch.close()
 
 
-def _read(bed: Testbed, server: str, request: Request) -> None:
+def _read(bed: Testbed, server: str, request: Request) -> Response:
     with bed.make_client("prober") as client:
-        client.send(server, request)
+        return client.send(server, request)

@@ -19,6 +19,7 @@ from kubeproof.conformance.conform.apiserver.proxy import Disturbance, Proxy, Tr
 from kubeproof.conformance.conform.apiserver.resources import Resource
 from kubeproof.conformance.conform.apiserver.survey import Survey
 from kubeproof.conformance.conform.apiserver.testbed import Testbed
+from kubeproof.conformance.conform.apiserver.work import ATTEMPTS, Work
 from kubeproof.conformance.conform.apiserver.writes import DRY_RUNS, FINALIZER, Change, State, Write, list_writes, read_state
 
 Rival = Callable[[Change], list[Request]]
@@ -72,16 +73,28 @@ class _Race(NamedTuple):
     form: Write
     rival: Rival
 
+    def run_alone(self) -> None:
+        """Send the write without its rival. If it fails even so, its defeats in the races show nothing."""
+        for _ in range(ATTEMPTS):
+            request, _ = self._prepare()
+            if self._write(request):
+                return
+        self._add_gap(self.bed.servers[0], request)
+
     def run_in_sequence(self) -> None:
         request, rivals = self._prepare()
-        self._interfere(rivals)
+        if not self._interfere(rivals):
+            self._add_gap(self.bed.servers[-1], rivals[0])
         self._write(request)
 
     def run_together(self) -> None:
         request, rivals = self._prepare()
-        writing = self.bed.spawn(lambda: self._write(request))
-        self._interfere(rivals)
+        successes: list[bool] = []
+        writing = self.bed.spawn(lambda: successes.append(self._write(request)))
+        successes.append(self._interfere(rivals))
         self.bed.join([writing])
+        if not any(successes):
+            self._add_gap(self.bed.servers[0], request)
 
     def count_calls(self, proxy: Proxy) -> int:
         """Return how many calls the write makes when nothing disturbs it."""
@@ -97,17 +110,20 @@ class _Race(NamedTuple):
         request, rivals = self._prepare()
         key = request.address.key
         trap = Trap(key.encode(), number)
+        successes: list[bool] = []
         with proxy.disturb(Disturbance(trap=trap)):
-            threads = [bed.spawn(lambda: self._write(request))]
+            threads = [bed.spawn(lambda: successes.append(self._write(request)))]
             bed.wait(lambda: trap.is_sprung or not threads[0].is_alive())
             if is_held := trap.is_sprung:
                 started = bed.journal.read_clock()
                 # A server that locks the object makes the rival wait for the held write.
-                threads.append(bed.spawn(lambda: self._interfere(rivals)))
+                threads.append(bed.spawn(lambda: successes.append(self._interfere(rivals))))
                 bed.wait(lambda: not threads[1].is_alive(), bed.timeout_s / 6)
                 sentence = f"call {number} of the {request.verb} to the store is held"
                 bed.journal.add_fault(bed.servers[0], started, sentence, self.resource.name, key)
         bed.join(threads)
+        if not any(successes):
+            self._add_gap(bed.servers[0], request)
         return is_held
 
     def _prepare(self) -> tuple[Request, list[Request]]:
@@ -117,12 +133,21 @@ class _Race(NamedTuple):
         request = self.form.build(Change(address, self.writer.make_mark(), known))
         return request, self.rival(Change(address, self.other.make_mark(), known))
 
-    def _write(self, request: Request) -> None:
-        self.writer.send(self.bed.servers[0], request)
+    def _write(self, request: Request) -> bool:
+        return self._send(self.writer, self.bed.servers[0], request)
 
-    def _interfere(self, requests: list[Request]) -> None:
-        for request in requests:
-            self.other.send(self.bed.servers[-1], request)
+    def _interfere(self, requests: list[Request]) -> bool:
+        """Send the rival's requests, and return whether the first has succeeded. The others depend on the kind's finalizers."""
+        successes = [self._send(self.other, self.bed.servers[-1], request) for request in requests]
+        return successes[0]
+
+    def _send(self, client: Client, server: str, request: Request) -> bool:
+        response = client.send(server, request)
+        self.bed.tally.check_response(request, response)
+        return response.is_success
+
+    def _add_gap(self, server: str, request: Request) -> None:
+        self.bed.tally.add_gap(Work.of(server, request), f"in a race of the form `{self.form.name}`")
 
 
 def run_races(bed: Testbed, survey: Survey, resources: Sequence[Resource], namespace: str, proxy: Proxy | None) -> Iterator[bool]:
@@ -136,6 +161,7 @@ def run_races(bed: Testbed, survey: Survey, resources: Sequence[Resource], names
 
 
 def _run_form(races: list[_Race], proxy: Proxy | None) -> Iterator[bool]:
+    races[0].run_alone()
     for race in races:
         race.run_in_sequence()
         yield False

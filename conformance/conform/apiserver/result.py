@@ -12,10 +12,12 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 
 from kubeproof.conformance.conform.apiserver.campaign import Plan, Record, run_campaign
-from kubeproof.conformance.conform.apiserver.guarantees import HAZARD, HAZARDS, assess
+from kubeproof.conformance.conform.apiserver.guarantees import HAZARD, assess
+from kubeproof.conformance.conform.apiserver.hazards import HAZARDS
 from kubeproof.conformance.conform.apiserver.journal import REQUEST, Entry, encode_run
-from kubeproof.conformance.conform.apiserver.shrinking import Finding, shrink
+from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, shrink
 from kubeproof.conformance.conform.apiserver.steps import list_steps
+from kubeproof.conformance.run.decision import Decision, decide
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, ShrunkViolation
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
@@ -35,22 +37,18 @@ def check_api_servers(
     saved = _save_all(out, runs) if out else []  # This comes first, so that they survive an interrupted check.
     assessment = assess(record, runs)
     allowed = HAZARDS.keys() - forbidden
-    rows = assessment.list_rows(allowed)
-    verdict, violated, message = _summarize(rows, record)
-    if out is None and runs and verdict is not Verdict.HOLDS:
+    decision = decide(assessment.make_account(forbidden))
+    rows = assessment.list_rows(decision)
+    if out is None and runs and decision.verdict is not Verdict.HOLDS:
         out = Path(tempfile.mkdtemp(prefix="kubeproof-"))
         saved = _save_all(out, runs)
 
-    groups: dict[str, list[Finding]] = {}
-    for row in rows:
-        for finding in assessment.findings:
-            if finding.property == row.id:
-                groups.setdefault(finding.hazard or finding.property, []).append(finding)
+    groups: dict[str, list[JournalFinding]] = {}
+    for finding in assessment.findings:
+        groups.setdefault(finding.excuse.id if finding.excuse else finding.property, []).append(finding)
     examples = [_make_example(id_, findings, runs, assessment.findings, out) for id_, findings in groups.items()]
     entries = record.journal.entries
     details = ApiServerDetails(
-        properties={row.id: Verdict(row.verdict) for row in rows if row.verdict != HAZARD},
-        not_judged={row.id: row.message for row in rows if row.verdict in (Verdict.UNKNOWN, HAZARD)} | assessment.irrelevant,
         version=", ".join(dict.fromkeys(record.versions)) or None,
         etcd_version=record.cluster.etcd.version if record.cluster and record.cluster.etcd else None,
         seed=plan.seed,
@@ -67,20 +65,19 @@ def check_api_servers(
         runs=saved,
         leftovers=list(record.leftovers),
     )
-    return Result(subject, KIND, verdict, violated, message, time.monotonic() - started, details)
+    message = _summarize(decision, rows, record)
+    return decision.make_result(subject, KIND, details, message=message, seconds=time.monotonic() - started)
 
 
-def _summarize(rows: Sequence[Guarantee], record: Record) -> tuple[Verdict, str | None, str]:
-    """Return the verdict on the servers, their first violated guarantee, and the message."""
-    incomplete = f"the test is incomplete: {record.obstacle}" if record.obstacle else ""
-    for row in rows:
-        if row.verdict == Verdict.VIOLATED:
-            return Verdict.VIOLATED, row.id, "; ".join(filter(None, (row.message, incomplete)))
-    if incomplete:
-        return Verdict.UNKNOWN, None, incomplete
+def _summarize(decision: Decision, rows: Sequence[Guarantee], record: Record) -> str:
+    reasons = [finding.message for finding in decision.violations[:1]]
+    if record.obstacle:
+        reasons.append(record.obstacle.reason)
+    if reasons:
+        return "; ".join(reasons)
     for row in rows:
         if row.verdict == Verdict.UNKNOWN:
-            return Verdict.UNKNOWN, None, f"{row.id} is unknown: {row.message}"
+            return f"{row.id} is unknown: {row.message}"
     message = "each guarantee holds"
     if any(row.verdict == HAZARD for row in rows):
         message += ", but for known hazards"
@@ -88,11 +85,15 @@ def _summarize(rows: Sequence[Guarantee], record: Record) -> tuple[Verdict, str 
         message += "; the races were omitted"
     if not record.faults:
         message += "; no fault was injected"
-    return Verdict.HOLDS, None, message
+    return message
 
 
 def _make_example(
-    id_: str, findings: Sequence[Finding], runs: Mapping[str, Sequence[Entry]], all_findings: Sequence[Finding], out: Path | None
+    id_: str,
+    findings: Sequence[JournalFinding],
+    runs: Mapping[str, Sequence[Entry]],
+    all_findings: Sequence[JournalFinding],
+    out: Path | None,
 ) -> ShrunkViolation:
     finding = findings[0]
     last, _ = finding.evidence[0]
@@ -100,7 +101,7 @@ def _make_example(
     return ShrunkViolation(
         id=id_,
         property=finding.property,
-        message=finding.reason,
+        message=finding.message,
         effect=HAZARDS.get(id_),
         resources=sorted({entry.resource for other in findings for entry, _ in other.evidence}),
         steps=list_steps(entries, dict(finding.evidence)),

@@ -6,12 +6,11 @@ the same words and with the same evidence. So the excerpt claims nothing that is
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Collection, Hashable, Iterator, Sequence
 
 from kubeproof.conformance.conform.apiserver.client import WRITE_METHODS
 from kubeproof.conformance.conform.apiserver.journal import FAULT, FIRST_LINE, Entry, encode_run
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
@@ -22,37 +21,30 @@ LINES_MAX = 25_000
 CONTEXT_MAX = 8
 """An excerpt gets at most so many writes that the rules do not need, but a reader does."""
 
-
-class Finding(NamedTuple):
-    """A violation, with what each entry of its evidence shows. `hazard` is the known flaw that explains it, or empty."""
-
-    property: str
-    reason: str
-    evidence: Sequence[tuple[Entry, str]] = ()
-    hazard: str = ""
-
-    def collect_keys(self) -> set[str]:
-        """Return the objects that its evidence is about."""
-        return {entry.key for entry, _ in self.evidence if entry.key}
+JournalFinding = Finding[Hashable, tuple[Entry, str]]
+"""Its evidence is entries, each with what it says. The first completes it."""
 
 
-def check_entries(name: str, entries: Sequence[Entry]) -> tuple[CheckedTrace, list[Finding]]:
-    """Check the entries of one resource. Raises InvalidInput if a response is malformed."""
-    verdicts = check_recordings([Recording(name, iter([encode_run(entries)]))], Limits(), rules=())
+def check_entries(name: str, entries: Sequence[Entry]) -> tuple[CheckedTrace, list[JournalFinding]]:
+    """Check the entries of one resource, and excuse the flaws of Kubernetes. Raises InvalidInput if a response is malformed."""
+    checked = check_recordings([Recording(name, iter([encode_run(entries)]))], Limits(), rules=(), allowed_hazards=HAZARDS)
     findings = []
-    for violation in verdicts.violations:
-        evidence = [(entries[item.line - FIRST_LINE], item.what) for item in violation.evidence if item.line]
-        findings.append(Finding(violation.property, violation.message, evidence, violation.code))
-    return verdicts, findings
+    for found in checked.findings:
+        evidence = [(entries[item.line - FIRST_LINE], item.what) for item in found.evidence if item.line]
+        findings.append(Finding(found.property, found.message, found.code, found.objects, evidence=evidence, excuse=found.excuse))
+    return checked, findings
+
+
+def _collect_keys(finding: JournalFinding) -> set[str]:
+    return {entry.key for entry, _ in finding.evidence if entry.key}
 
 
 class _Search:
     """Tries excerpts. `best` is the last faithful one: it has the finding, and violates nothing else by what it omits."""
 
-    def __init__(self, finding: Finding, entries: Sequence[Entry], violated: Collection[str]) -> None:
+    def __init__(self, finding: JournalFinding, entries: Sequence[Entry], violated: Collection[str]) -> None:
         self.best = list(entries)
-        # The rules know nothing of the hazards of an old etcd.
-        self._finding = finding if finding.hazard in HAZARDS else finding._replace(hazard="")
+        self._finding = finding
         self._violated = violated
         self._positions = {entry: position for position, entry in enumerate(entries)}
         self._lines_left = LINES_MAX
@@ -66,7 +58,8 @@ class _Search:
         excerpt = self.complete(chosen)
         self._lines_left -= len(excerpt) + 20  # Starting the rules costs as much as some lines.
         _, found = check_entries("excerpt", excerpt)
-        if self._finding not in found:
+        # The rules know nothing of the hazards of an old etcd.
+        if not any(other._replace(excuse=self._finding.excuse) == self._finding for other in found):
             return False
         is_faithful = all(other.property in self._violated for other in found)
         if is_faithful:
@@ -86,10 +79,10 @@ class _Search:
         return self.complete(kept)
 
 
-def shrink(finding: Finding, entries: Sequence[Entry], findings: Sequence[Finding]) -> list[Entry]:
+def shrink(finding: JournalFinding, entries: Sequence[Entry], findings: Sequence[JournalFinding]) -> list[Entry]:
     """Return few entries that have one of the `findings` of all entries."""
-    keys = finding.collect_keys()
-    related = [other for other in findings if not other.hazard or other.collect_keys() & keys]
+    keys = _collect_keys(finding)
+    related = [other for other in findings if not other.excuse or _collect_keys(other) & keys]
     search = _Search(finding, entries, {other.property for other in (finding, *related)})
     # The way to a short excerpt may lead over unfaithful ones, such as a watch with a gap.
     start = next(filter(search.reproduces, _guess_excerpts(finding, entries, keys)), search.best)
@@ -123,12 +116,15 @@ def _is_write(entry: Entry) -> bool:
     return entry.args.get("verb") in WRITE_METHODS
 
 
-def _guess_excerpts(finding: Finding, entries: Sequence[Entry], keys: Collection[str]) -> Iterator[list[Entry]]:
+def _guess_excerpts(finding: JournalFinding, entries: Sequence[Entry], keys: Collection[str]) -> Iterator[list[Entry]]:
     """Yield ever larger parts that may suffice besides the evidence, which spares the search most checks of long excerpts."""
     yield []
-    yield [entry for entry in entries if entry.key in keys]
-    streams = {*re.split(r"[ ,:]+", finding.reason), *(entry.args.get("stream") for entry, _ in finding.evidence)} - {None}
-    yield [entry for entry in entries if entry.key in keys or entry.args.get("stream") in streams]
+    about_keys = [entry for entry in entries if entry.key in keys]
+    yield about_keys
+    # A watch that lacks a change is no part of the evidence, but has usually delivered other versions of the object.
+    for related in ([entry for entry, _ in finding.evidence], about_keys):
+        streams = {entry.args.get("stream") for entry in related} - {None}
+        yield [entry for entry in entries if entry.key in keys or entry.args.get("stream") in streams]
     last = max(entry.ended for entry, _ in finding.evidence)
     for margin_s in (1, 10):
         yield [entry for entry in entries if abs(entry.started - last) <= margin_s]

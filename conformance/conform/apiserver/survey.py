@@ -16,8 +16,9 @@ from kubeproof.conformance.conform.apiserver.client import Address, Request, Res
 from kubeproof.conformance.conform.apiserver.journal import Entry
 from kubeproof.conformance.conform.apiserver.reads import READS, WATCHES, WATCHES_OF_NAMESPACE, Read, Scope, iter_pages
 from kubeproof.conformance.conform.apiserver.resources import NAMESPACES, Resource
-from kubeproof.conformance.conform.apiserver.testbed import ATTEMPTS, MARKER, Testbed
+from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
 from kubeproof.conformance.conform.apiserver.watches import RETRY_S, Watch
+from kubeproof.conformance.conform.apiserver.work import ATTEMPTS
 from kubeproof.conformance.conform.apiserver.writes import IDEMPOTENT, Change, State, Write, list_writes
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
@@ -77,6 +78,7 @@ def _repeat_writes(bed: Testbed, survey: Survey, namespace: str) -> None:
     bed.sleep(1)  # The times in managedFields have whole seconds.
     for form, request, before in repetitions:
         after = bed.client.send(server, request._replace(body=before.body) if request.verb == "update" else request)
+        bed.tally.check_response(request, after)
         if before.version and _differ_only_in_version(before, after):  # Otherwise a controller has written, too.
             after.entry.require(f"repeated {form.name}", before.version)
 

@@ -17,6 +17,7 @@ from kubeproof.conformance.conform.apiserver.client import Address, Client, Requ
 from kubeproof.conformance.conform.apiserver.journal import Journal
 from kubeproof.conformance.conform.apiserver.resources import NAMESPACES, Resource
 from kubeproof.conformance.conform.apiserver.watches import RETRY_S, Informer, Stream, Watch
+from kubeproof.conformance.conform.apiserver.work import ATTEMPTS, Tally
 from kubeproof.conformance.conform.apiserver.writes import Change, State
 from kubeproof.conformance.conform.real.waiting import Inconclusive
 from kubeproof.conformance.record.interruption import defer_signals
@@ -30,7 +31,6 @@ from kubeproof.impl.client.requests import Object
 
 MARKER = "marker"
 POLL_S = 0.1
-ATTEMPTS = 3
 RECOVERY_FACTOR = 4
 """A server may take so many times longer to recover from a fault than to deliver an event."""
 BUSY = (429, 502, 503, 504)
@@ -53,6 +53,7 @@ class Testbed:
         self.servers = [server.name for server in servers]
         self.resources = resources
         self.journal = journal
+        self.tally = Tally(journal)
         self.timeout_s = timeout_s
         self.is_alone = is_alone
         """Whether the servers are known to have no other clients, such as controllers."""
@@ -122,6 +123,11 @@ class Testbed:
         seconds = RECOVERY_FACTOR * self.timeout_s
         if not self.wait(lambda: not any(thread.is_alive() for thread in threads), seconds):
             raise Inconclusive(f"a request got no response within {seconds:g} s (--timeout)")
+
+    def finish_phase(self, phase: str) -> None:
+        """Give the concurrent clients the time for the work that is due. What they fail to do is a gap."""
+        self.wait(lambda: not self.tally.due)
+        self.tally.end_phase(phase)
 
     def start_watch(self, client: str, server: str, request: Request) -> Watch:
         """Start a watch in the background."""

@@ -61,12 +61,15 @@ class Watch:
 
     def __init__(self, stream: Stream, request: Request) -> None:
         self.stream = stream
+        self.started = stream.journal.read_clock()
         self.opening: Entry | None = None
         """Set once the server has accepted it."""
         self.closing: Entry | None = None
         self.failure: Response | None = None
         """The rejection, or the event of the type ERROR."""
         self.reached = 0
+        self.has_objects = False
+        """Whether it has delivered more than bookmarks."""
         self._is_listing = request.query.get("sendInitialEvents") == "true"
         """Whether the bookmark that ends a streaming list is still to come."""
         self.ended = Event()
@@ -76,7 +79,6 @@ class Watch:
 
     def run(self) -> None:
         """Record events until either side ends the watch."""
-        started = self.stream.journal.read_clock()
         try:
             with self._connection.request("GET", self.request.uri, JSON) as response:
                 if response.status != 200:
@@ -85,7 +87,7 @@ class Watch:
                 with self._lock:
                     if self.ended.is_set():
                         return
-                    self.opening = self.stream.record("WATCH", self._describe(), started)
+                    self.opening = self.stream.record("WATCH", self._describe(), self.started)
                 for line in filter(bytes.strip, http.stream_lines(response)):
                     self._take(json.loads(line))
         except InvalidInput as problem:
@@ -130,6 +132,8 @@ class Watch:
             if event.get("type") == "ERROR":
                 code = value.get("code")
                 self.failure = Response(code if isinstance(code, int) else 500, value, entry)
+            elif event.get("type") != "BOOKMARK":
+                self.has_objects = True
             if at(value, "metadata", "annotations", "k8s.io/initial-events-end"):
                 self._is_listing = False
             self.reached = max(self.reached, read_version(value))

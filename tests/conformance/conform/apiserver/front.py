@@ -1,4 +1,4 @@
-"""A front for a correct API server that plants one bug, by rewriting requests or dropping watch events."""
+"""A front for a correct API server that plants one bug, by rewriting or rejecting requests, or by dropping watch events."""
 
 from __future__ import annotations
 
@@ -21,6 +21,9 @@ class Bug(NamedTuple):
     pattern: str = "^$"
     replacement: str = ""
     dropped: str = "^$"
+    rejected: str = "^$"
+    """The requests that get the `status`. With 0, their connections are closed."""
+    status: int = 500
 
 
 @contextmanager
@@ -31,6 +34,11 @@ def run_front(server: Cluster, bug: Bug, kubeconfig: Path) -> Iterator[None]:
         def forward(self) -> None:
             body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
             method, path, body = re.sub(bug.pattern, bug.replacement, f"{self.command} {self.path} {body}").split(" ", 2)
+            if re.search(bug.rejected, f"{method} {path} {body}"):
+                if bug.status:
+                    self.send_response_only(bug.status)
+                    self.end_headers()
+                return
             with suppress(OSError, HTTPException), server.client() as client:
                 client.request(method, path, body or None, server.headers | {"Content-Type": self.headers["Content-Type"]})
                 response = client.getresponse()

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.conform_apiserver import apiserver
-from kubeproof.conformance.conform.apiserver import races
+from kubeproof.conformance.conform.apiserver import campaign, load, races, reads, testbed
 from kubeproof.conformance.conform.apiserver.faults import FAULTS
 from kubeproof.conformance.conform.apiserver.resources import POD
 from kubeproof.conformance.conform.apiserver.writes import WRITES
@@ -141,6 +141,49 @@ def test_a_planted_bug_is_found_and_shrunk(server, guarantee, tmp_path):
     [example] = [violation for violation in result["violations"] if violation["id"] == guarantee]
     assert len(example["steps"]) <= 20
     assert check(example["run"])[guarantee] == "violated"
+
+
+@pytest.mark.long
+def test_a_planted_bug_and_failing_writers_are_found(server, monkeypatch, tmp_path):
+    """To be brief, it tries one selector, and ends the load after some requests instead of a timeout."""
+
+    def finish_phase(bed, phase):
+        enough = len(bed.journal.entries) + 100
+        bed.wait(lambda: len(bed.journal.entries) > enough)
+        bed.tally.end_phase(phase)
+
+    monkeypatch.setattr(testbed.Testbed, "finish_phase", finish_phase)
+    monkeypatch.setattr(load, "TICK_S", 0.03)
+    monkeypatch.setattr(campaign, "probe_timeouts", lambda *_: None)
+    monkeypatch.setattr(reads, "SCOPES", reads.SCOPES[:1])
+    options = "--no-races", "--seconds", 0, "--out", tmp_path
+    with run_front(server, PLANTED["list_consistent"]._replace(rejected=r"writer-\d"), tmp_path / "front"):
+        result = conform_here("--kubeconfig", tmp_path / "front", "--context", "front", *options)
+    assert result["verdict"] == "violated"
+    assert {violation["id"] for violation in result["violations"]} == {"list_consistent", "requests_succeed"}
+    assert "holds" not in result["properties"].values()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "bug",
+    [
+        Bug(rejected=r"^PUT .*writer-\d", status=409),
+        Bug(rejected=r"^DELETE \S+/(a|a-a|ab|b)[ ?]", status=404),
+        Bug(rejected=r"^PATCH .*writer-\d", status=0),
+        Bug(rejected=r"^GET \S+/(a|a-a|ab|b)[ ?]", status=429),
+        Bug(rejected='"writer"', status=409),
+        Bug(dropped="timeoutSeconds=3"),
+    ],
+    ids=["updates", "deletions", "connections", "gets", "races", "watches"],
+)
+def test_concurrent_work_that_never_succeeds_does_not_hold(server, bug, monkeypatch, tmp_path):
+    monkeypatch.setattr(races, "list_writes", lambda _: WRITES[:1])
+    options = "--seconds", 0, "--timeout", 10, "--out", tmp_path
+    with run_front(server, bug, tmp_path / "front"):
+        result = conform_here("--kubeconfig", tmp_path / "front", "--context", "front", *options)
+    assert result["verdict"] in ("violated", "unknown")
+    assert any("has succeeded on front" in reason for reason in result["not_judged"].values())
 
 
 @pytest.mark.slow

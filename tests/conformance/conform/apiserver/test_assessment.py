@@ -1,17 +1,21 @@
 """From the record of a test to its rows, and to a shrunk and drawn violation."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
 
 from kubeproof.conformance.conform.apiserver import writes
 from kubeproof.conformance.conform.apiserver.campaign import Record
-from kubeproof.conformance.conform.apiserver.client import Address, Client, Request
-from kubeproof.conformance.conform.apiserver.guarantees import HAZARDS, assess
+from kubeproof.conformance.conform.apiserver.client import Address, Client, Request, Response
+from kubeproof.conformance.conform.apiserver.faults import CompactedDeletion
+from kubeproof.conformance.conform.apiserver.guarantees import assess
+from kubeproof.conformance.conform.apiserver.hazards import FAILS_WATCHES, LOSES_DELETION, OF_ETCD
 from kubeproof.conformance.conform.apiserver.resources import Resource
 from kubeproof.conformance.conform.apiserver.shrinking import check_entries, shrink
 from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.conform.apiserver.watches import Stream
+from kubeproof.conformance.conform.apiserver.work import Tally, Work
 from kubeproof.conformance.report.apiserver import draw_lanes
 from kubeproof.conformance.run import decision
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
@@ -35,8 +39,9 @@ def record_patches(stale_at=None):
     return record
 
 
-def decide(record, allowed=HAZARDS):
-    return {row.id: row.verdict for row in assess(record, record.journal.split_by_resource()).list_rows(allowed)}
+def decide(record, forbidden=()):
+    assessment = assess(record, record.journal.split_by_resource())
+    return {row.id: row.verdict for row in assessment.list_rows(decision.decide(assessment.make_account(forbidden)))}
 
 
 def respond(record, request, code, body):
@@ -53,7 +58,7 @@ def explain(record):
     excerpt = shrink(findings[0], record.journal.entries, findings)
     assert findings[0] in check_entries("excerpt", excerpt)[1]
     assert 0 < len(list_steps(excerpt, {})) <= 4
-    return findings[0].reason
+    return findings[0].message
 
 
 def test_only_rows_with_comparisons_hold():
@@ -77,22 +82,91 @@ def test_a_lost_update_is_shrunk_to_two_requests_and_drawn():
     ]
 
 
+def fail_watch(record, *, fits, code=500):
+    status = {"kind": "Status", "code": code, "message": "RequestWatchProgress is disabled" if fits else "database is locked"}
+    record_watch(record, {"sendInitialEvents": "true"}, [("ERROR", status)]).require("streaming list")
+    return "requests_succeed"
+
+
+def miss_deletion(record, *, fits):
+    respond(record, Request("create", ALL._replace(name="a")), 201, A)
+    record.compacted.append(CompactedDeletion("s0", ALL._replace(name="a" if fits else "b"), record.journal.read_clock()))
+    removed = {"metadata": A["metadata"] | {"resourceVersion": "8"}}
+    bookmark = ("BOOKMARK", {"metadata": {"resourceVersion": "9"}})
+    record_watch(record, {"resourceVersion": "6"}, [("ADDED", A), ("DELETED", removed), bookmark])
+    record_watch(record, {"resourceVersion": "6"}, [("ADDED", A), bookmark])
+    return "watch_reliable"
+
+
+@pytest.mark.parametrize("excuse", OF_ETCD, ids=lambda excuse: f"{excuse.id}-3.{excuse.releases.fixed_in[1]}")
+def test_an_old_etcd_of_the_test_excuses_only_its_own_flaw(excuse):
+    def decide_on(etcd, *, fits=True, forbidden=()):
+        record = Record(cluster=SimpleNamespace(etcd=etcd and SimpleNamespace(version=etcd)))
+        guarantee = {LOSES_DELETION: miss_deletion, FAILS_WATCHES: fail_watch}[excuse.id](record, fits=fits)
+        return decide(record, forbidden)[guarantee]
+
+    _, minor, patch = excuse.releases.fixed_in
+    old = f"3.{minor}.{patch - 1}"
+    assert decide_on(old) == "hazard"
+    assert decide_on(old, fits=False) == "violated"
+    assert decide_on(old, forbidden=[excuse.id]) == "violated"
+    assert decide_on(f"3.{minor}.{patch}") == "violated"
+    assert decide_on(None) == "violated"
+
+
+@pytest.mark.parametrize("has_hazard", [False, True])
+@pytest.mark.parametrize("code", [403, 504])
+def test_a_form_that_fails_without_blame_is_unknown(code, has_hazard):
+    record = Record(cluster=SimpleNamespace(etcd=SimpleNamespace(version="3.4.23")))
+    if has_hazard:
+        fail_watch(record, fits=True)
+    fail_watch(record, fits=False, code=code)
+    assert decide(record)["requests_succeed"] == "unknown"
+
+
 @pytest.mark.parametrize(
-    ("code", "etcd", "allowed", "verdict"),
+    ("verb", "code", "message", "times", "has_fault", "verdict"),
     [
-        (500, "3.4.23", HAZARDS, "hazard"),
-        (500, "3.4.23", (), "violated"),
-        (500, "3.5.13", HAZARDS, "violated"),
-        (500, None, HAZARDS, "violated"),
-        (403, None, HAZARDS, "unknown"),
-        (504, None, HAZARDS, "unknown"),
+        ("patch", 500, "database is locked", 3, False, "violated"),
+        ("patch", 500, "database is locked", 3, True, "holds"),
+        ("patch", 500, "database is locked", 1, False, "unknown"),
+        ("patch", 500, "etcdserver: request timed out", 3, False, "unknown"),
+        ("patch", 429, "", 3, False, "unknown"),
+        ("patch", 409, "", 3, False, "holds"),
+        ("list", 409, "", 3, False, "unknown"),
+        ("list", 404, "", 3, False, "violated"),
     ],
 )
-def test_a_failing_form_is_excused_only_by_an_old_etcd_of_the_test(code, etcd, allowed, verdict):
+def test_concurrent_errors_count_unless_a_rival_or_a_fault_explains_them(verb, code, message, times, has_fault, verdict):
+    record = Record()
+    respond(record, Request("get", ALL._replace(name="a")), 200, A).require("get")
+    tally = Tally(record.journal)
+    request = Request(verb, ALL)
+    body = {"message": message}
+    with tally.suspend() if has_fault else nullcontext():
+        entries = [respond(record, request, code, body) for _ in range(times)]
+    for entry in entries:
+        tally.check_response(request, Response(code, body, entry))
+    record.gaps = tally.gaps
+    assert decide(record)["requests_succeed"] == verdict
+
+
+@pytest.mark.parametrize(("verb", "verdict"), [("patch", "unknown"), ("list", "holds")])
+def test_work_is_due_again_after_a_fault_and_concerns_the_guarantees_that_rest_on_it(verb, verdict):
     record = record_patches()
-    record.cluster = SimpleNamespace(etcd=etcd and SimpleNamespace(version=etcd))
-    respond(record, Request("list", ALL), code, {"message": "RequestWatchProgress is disabled"}).require("list")
-    assert decide(record, allowed)["requests_succeed"] == verdict
+    tally = Tally(record.journal)
+    stuck = Work("s0", "configmaps", verb)
+    working = stuck._replace(server="s1")
+    tally.expect([stuck, working])
+    tally.count_success(stuck, 0)
+    with tally.suspend():
+        pass
+    tally.count_success(stuck, 0)
+    tally.count_success(working, record.journal.read_clock())
+    tally.end_phase("afterwards")
+    assert [gap.reason for gap in tally.gaps] == [f"no {verb} of configmaps has succeeded on s0 afterwards"]
+    record.gaps = tally.gaps
+    assert decide(record)["cas_no_lost_update"] == verdict
 
 
 @pytest.mark.parametrize(
