@@ -150,6 +150,6 @@ def test_edits_of_recorded_histories(tmp_path: Path) -> None:
     mutate(tmp_path / "history", appends, 5)
     registers = [
         {"process": process, "type": Keyword(type_), "f": Keyword(function), "value": [*value] if type(value) is tuple else value}
-        for _, process, type_, function, value in read_log_entries("", (GIVEN / "jepsen-etcd" / "etcd_002.log").read_text())
+        for _, process, type_, function, value, _ in read_log_entries("", (GIVEN / "jepsen-etcd" / "etcd_002.log").read_text())
     ]
     mutate(tmp_path / "history", registers[:60], 5)  # the oracle is exponential in the operations that time out
