@@ -113,7 +113,8 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     found = judged(name)
     assert found.refused == []
     members = [each for each in taken(name)[1] if isinstance(each[1], Running) and isinstance(each[3].state, Running)]
-    assert found.judged >= len(members) > 500  # and the steps that lead to where the search begins
+    assert found.judged >= len(members)  # and the steps that lead to where the search begins
+    assert len(members) > (10 if name == "raft-read-alone" else 500)  # A sole member gets no messages.
 
 
 @pytest.mark.long
