@@ -21,6 +21,7 @@ def test_report_takes_the_options_of_check(tmp_path):
     assert list_flags("report") == list_flags("check") | {"--out"}
     page = tmp_path / "page.html"
     done = CliRunner().invoke(cli, ["report", str(TRACE), "--json", "--rules", "raft", "--out", str(page)])
+    assert done.exit_code == 1
     assert json.loads(done.stdout)["property"] in page.read_text()
 
 
