@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters test-adapters explore-full test test-long test-slow test-fast test-lowest test-newest test-ray check docs benchmark mutants lock clean
+.PHONY: ci help setup verify adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray check docs benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -42,31 +42,50 @@ explore-full: setup adapters  ## explore the big scenarios, and find every docum
 	$(RUN) kubeproof explore --group full
 	$(RUN) kubeproof bugs
 
+SLOW_CASES := .venv/slow-cases.txt
+
 # Each worker of pytest would compile the search, and the bytecode of all tests. Here that is done once, side by side.
+# The same collection lists the cases for test-slice.
 .PHONY: compiled
 compiled: setup
-	$(RUN) tests.loaded_commands & $(RUN) pytest --collect-only > /dev/null; wait $$!
+	$(RUN) tests.loaded_commands & $(RUN) pytest --collect-only -q -m slow > $(SLOW_CASES); wait $$!
 
 PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 
 test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
 	$(PYTEST) -n auto
 
+LONG_TARGETS := pytest-long check verify test-ray test-newest
+SKIPPED_TARGET = $(shell command -v $(NEWEST_PYTHON) > /dev/null || echo test-newest)
+
 test-long: compiled test-adapters  ## run the other tests, with all checks, the newest Python, the main job, and ray
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync=target --assume-old=compiled \
-		pytest-long check verify test-ray $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest)
+	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync=target --assume-old=compiled --assume-old=test-adapters \
+		$(filter-out $(SKIPPED_TARGET),$(LONG_TARGETS))
 
 # There is one more worker than processors, since the tests of real servers mostly wait.
 .PHONY: pytest-long
-pytest-long: compiled
+pytest-long: compiled test-adapters
 	$(PYTEST) -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -m 'long and not slow'
 
-ci:  ## run all that continuous integration does
-	@$(MAKE) --no-print-directory --keep-going test test-long
+CI_TARGETS := test test-slice test-long
 
-test-slow: compiled adapters  ## run more cases of what other tests cover (hours)
-	$(PYTEST) -n auto -m slow
+ci:  ## run all that continuous integration does
+	@$(MAKE) --no-print-directory --keep-going $(CI_TARGETS)
+
+SEED = $(shell git rev-parse HEAD)
+SLICE_SECONDS = 120
+
+test-slice: compiled test-adapters  ## run random slow tests for two minutes (SEED=commit SLICE_SECONDS=120)
+	$(RUN) tools.slow_slice --seed='$(SEED)' --seconds=$(SLICE_SECONDS) $(SLOW_CASES)
+
+SHARD = 1/1
+
+test-slow: compiled adapters  ## run more cases of what other tests cover (hours; SHARD=3/16 runs a part)
+	$(PYTEST) -n auto -m slow --shard=$(SHARD)
+
+test-wheel:  ## build the wheel of the last commit, install it in an empty environment, and try it
+	PYTHON='$(PYTHON)' .ci/wheel
 
 # Only files that have the marker are collected: others take time to import, or need the extras.
 FAST := -m 'fast and not long and not slow' $(shell grep -rlF --include='test_*.py' pytest.mark.fast tests | sort)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import signal
 import warnings
 
@@ -11,6 +12,7 @@ from hypothesis import HealthCheck, settings
 
 from kubeproof.conformance.run.limits import Limits, resident_mb
 from tests import internal_errors
+from tests.sampling import parse_shard
 
 GROWTH_MB = 400
 COLLECTED_AT_MB = pytest.StashKey[float]()
@@ -20,7 +22,15 @@ settings.register_profile("untimed", deadline=None, suppress_health_check=[Healt
 settings.load_profile("untimed")
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--shard", default="1/1", metavar="I/N", help="Divide the selected tests into N parts, and run part I.")
+
+
 def pytest_configure(config: pytest.Config) -> None:
+    # In a job on GitHub, commands would print annotations, and tests of the action would write to the job's own files.
+    for name in list(os.environ):
+        if name.startswith("GITHUB_"):
+            del os.environ[name]
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
     if hasattr(config, "workerinput"):
@@ -32,6 +42,12 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     """Send the tests of a file to one worker, since they share fixtures and cached searches."""
     if item.get_closest_marker("xdist_group") is None:
         item.add_marker(pytest.mark.xdist_group(item.nodeid.partition("::")[0]))
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Keep one shard of the tests that the markers have selected."""
+    items[:] = items[parse_shard(config.getoption("shard"))]
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:

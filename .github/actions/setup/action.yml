@@ -1,0 +1,30 @@
+name: Set up the tests
+description: Install the compilers and programs that the targets of the Makefile use.
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-python@v6
+      with:
+        python-version: "3.11"
+        cache: pip
+
+    - uses: actions/setup-go@v6
+      with:
+        go-version-file: conformance/nodes/etcd_raft_go/go.mod
+        cache-dependency-path: "**/go.sum"
+
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+
+    - name: Install programs
+      shell: bash
+      run: |
+        .ci/install "$RUNNER_TEMP/programs"
+        echo "$RUNNER_TEMP/programs/bin" >> "$GITHUB_PATH"
+
+    # An operator under test runs in its own namespaces, which Ubuntu denies to ordinary users.
+    - name: Allow user namespaces
+      shell: bash
+      run: sudo sysctl --ignore --write kernel.apparmor_restrict_unprivileged_userns=0
