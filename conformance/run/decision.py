@@ -62,7 +62,7 @@ class Decision(NamedTuple):
         self, subject: str, kind: str, details: Details | None = None, *, message: str | None = None, seconds: float = 0.0
     ) -> Result:
         """Return a result of a kind that lists no properties."""
-        violated = next((finding.property for finding in self.violations if finding.property), None)
+        violated = self.violations[0].property if self.violations else None
         if message is None:
             message = self.explain()
         if details is None:

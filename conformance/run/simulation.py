@@ -16,11 +16,12 @@ from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import record_verdicts, reject_vacuous_pass
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
@@ -34,8 +35,21 @@ class Outcome(NamedTuple):
     property: str | None
     message: str
     details: SimulationDetails
-    evidence: Callable[[str | None], RejectionDetails] | None = None
+    gaps: tuple[Gap, ...]
+    evidence: Callable[[str | None], RejectionDetails] | None
     """Further details of a violation in a Run with this path."""
+
+
+def conclude(
+    account: Account,
+    details: SimulationDetails,
+    remark: str = "",
+    evidence: Callable[[str | None], RejectionDetails] | None = None,
+) -> Outcome:
+    """Return the outcome of a run with this account. The `remark` is its message if it holds."""
+    result = decide(account).make_result("", "simulation", details)
+    details = result.get_details(SimulationDetails)
+    return Outcome(result.verdict, result.property, result.message or remark, details, result.gaps, evidence)
 
 
 def run_simulation(
@@ -56,14 +70,12 @@ def run_simulation(
         out = str(Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{system}-seed-{given.seed}.ndjson")
         with write_atomically(out) as file:
             run_into(Limits(), file)
-    details = SimulationDetails(run=out) | record_verdicts(()) | outcome.details | given
+    details = SimulationDetails(run=out) | outcome.details | given
     if outcome.evidence:
         details |= outcome.evidence(out)
     seconds = time.perf_counter() - begun
     subject = f"{system} seed {given.seed}"
-    return reject_vacuous_pass(
-        Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details)
-    )
+    return Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details, outcome.gaps)
 
 
 def read_plan(kind: type[Plan], options: Mapping[str, Any]) -> Plan:

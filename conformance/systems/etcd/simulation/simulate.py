@@ -9,15 +9,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
+from itertools import starmap
 
 from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, run_simulation
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.recording import Recording
@@ -26,7 +28,7 @@ from kubeproof.conformance.systems.etcd.simulation.members import Members
 from kubeproof.conformance.systems.etcd.simulation.operators import Administrator
 from kubeproof.conformance.systems.etcd.simulation.plan import LEADER_PAUSE, Plan, make_plan, parse_plan
 from kubeproof.conformance.systems.etcd.simulation.requests import TTL_S
-from kubeproof.conformance.systems.etcd.simulation.rest import Problem, check_convergence, find_panics
+from kubeproof.conformance.systems.etcd.simulation.rest import check_convergence, find_panics
 from kubeproof.conformance.systems.etcd.simulation.watchers import Watcher
 from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.control_plane.bugs import switched_on
@@ -129,33 +131,23 @@ class _Simulation:
         """Run all phases, and then check the clients' history and the members."""
         try:
             self._advance(ELECTED_S)
-            watchers = self._run_workload()
-            if panics := [*find_panics(self._cluster.etcd)]:
-                return self._report_violations(panics)
-            checked = decide(judge(read_run("", iter([bytes(self._lines.written)])), self._limits).account)
+            account = self._check(self._run_workload())
         except LimitReached as limit:
-            return Outcome(Verdict.UNKNOWN, None, str(limit), self._collect_details())
-        in_history = [(violation.property, violation.message) for violation in checked.violations]
-        lacking = {**checked.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
-        lacking = {name: why for name, why in lacking.items() if name not in ALWAYS_CHECKED}
-        held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS and name not in ALWAYS_CHECKED]
-        held += [name for name in (*ALWAYS_CHECKED, *LACKING) if name not in lacking]
-        if violations := [*in_history, *self._members.broken, *check_convergence(self._cluster.etcd, watchers)]:
-            return self._report_violations(violations, held, lacking)
-        unknown = [name for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN]
-        details = self._collect_details() | record_verdicts(held, (), lacking | dict.fromkeys(unknown, checked.explain()))
-        if unknown:
-            return Outcome(Verdict.UNKNOWN, unknown[0], checked.explain(), details)
-        return Outcome(Verdict.HOLDS, None, "", details)
+            account = Account(gaps=[Gap(GapKind.LIMIT, str(limit))])
+        details = self._collect_details()
+        if account.findings:
+            details.violated = [*dict.fromkeys(finding.property for finding in account.findings)]
+        return conclude(account, details)
 
-    def _report_violations(
-        self, violations: list[Problem], held: Collection[str] = (), lacking: Mapping[str, str] = {}
-    ) -> Outcome:
-        """Return the outcome with the first violation. Its details name all violated properties."""
-        names = [*dict.fromkeys(name for name, _ in violations)]
-        details = self._collect_details() | record_verdicts(held, names, lacking)
-        details.violated = names
-        return Outcome(Verdict.VIOLATED, *violations[0], details)
+    def _check(self, watchers: list[Watcher]) -> Account:
+        if panics := [*find_panics(self._cluster.etcd)]:
+            return Account(findings=[*starmap(Finding, panics)])
+        account = judge(read_run("", iter([bytes(self._lines.written)])), self._limits).account
+        account.checked += [*ALWAYS_CHECKED, *LACKING]
+        account.outside |= {name: why for name, why in LACKING.items() if name not in self._members.checked}
+        account.outside = {name: why for name, why in account.outside.items() if name not in ALWAYS_CHECKED}
+        account.findings += starmap(Finding, [*self._members.broken, *check_convergence(self._cluster.etcd, watchers)])
+        return account
 
     def _run_workload(self) -> list[Watcher]:
         """Run the clients while faults happen, then stop both and let the cluster converge."""

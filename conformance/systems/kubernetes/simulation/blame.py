@@ -1,13 +1,12 @@
 """Finds the event in a simulation's trace to which a violation should point, for the report of `kubeproof simulate`.
 
 Some violations come without a line: a check may know only the actor, or only that some pod never became ready. simulate.py then
-searches the trace backwards, for the last request of that actor or the last write to an object that the message names.
+searches the trace backwards, for the last request of that actor or the last write to an object of the finding.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from math import inf
 
 import msgspec
@@ -26,16 +25,15 @@ def match_actor(actor: str, until_ms: float = inf) -> Blame:
     return lambda event: event.action == "audit" and get_event_actor(event) == actor and (event.time_ms or 0) <= until_ms
 
 
-def match_named_objects(problem: str) -> Blame:
-    """Return a predicate for the successful writes to objects that a message names."""
-    words = {*re.findall(r"[\w.-]+", problem)}
+def match_writes(names: Collection[str], *, of_leases: bool = False) -> Blame:
+    """Return a predicate for the successful writes to the objects of these names. A node shares its name with a Lease."""
 
     def blame(event: Event) -> bool:
         audit = event.args if event.action == "audit" else None
         if not audit or audit["verb"] not in METHODS or audit["responseStatus"]["code"] >= 300:
             return False
         target = audit.get("objectRef", {})
-        return target.get("name") in words and target["resource"] != "leases"
+        return target.get("name") in names and (target["resource"] == "leases") == of_leases
 
     return blame
 

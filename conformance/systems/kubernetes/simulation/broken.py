@@ -7,6 +7,9 @@ safety.py, renewals.py and the shared rules.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 from kubeproof.impl.apiserver.messages import Request
 
@@ -42,11 +45,14 @@ def find_printed_id(rule: str) -> str:
 
 
 class PropertyViolated(Exception):
-    """A property is violated by a `request`, or by an `actor`, if that is known. `line` is that of the request."""
+    """Ends a run at a finding, whose cause is a `request` or an `actor` if that is known. `line` is that of the request."""
 
-    def __init__(self, property_: str, reason: str, actor: str = "", request: Request | None = None) -> None:
+    def __init__(
+        self, property_: str, reason: str, actor: str = "", request: Request | None = None, names: Iterable[str] = ()
+    ) -> None:
         super().__init__(reason)
         self.property = property_
+        self.finding: Finding[str, object] = Finding(property_, reason, objects=tuple(names))
         self.actor = actor
         self.request = request
         self.line: int | None = None

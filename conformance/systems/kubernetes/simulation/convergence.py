@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Container, Iterator
 from operator import attrgetter
 
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
     at,
     has,
     has_ended,
@@ -21,12 +23,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     owners,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.rules.checker import describe, is_violated
-from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
-from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
+from kubeproof.conformance.systems.kubernetes.rules.checker import describe
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, list_mismatches
+from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety, list_names
 from kubeproof.impl.apiserver.storage.objects import PREFIX, end_of_prefix
 from kubeproof.impl.control_plane.cluster import Cluster
 
+CONVERGENCE = "convergence"
 ALL = b"\0"
 OBJECTS = f"{PREFIX}/".encode()
 AWAITED = (
@@ -34,71 +37,89 @@ AWAITED = (
     *("endpoints_are_ready_pods", "services_have_their_balancer", "quotas_show_the_usage"),
 )
 """The rules that must hold before a Run ends. Others may take longer, so that a new rule changes no Run."""
+Problem = Finding[str, object]
+"""Its objects are names."""
 
 
-def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[str]:
-    """Yield a sentence for each way in which the cluster has not converged."""
+def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[Problem]:
+    """Yield a finding for each way in which the cluster has not converged."""
     safety.catch_up()
     objects = safety.history.objects
     yield from _check_leaders(cluster)
     yield from _check_machines(objects, cluster)
     yield from _check_workloads(objects)
-    is_miscounted = any(request.method == "POST" for request in safety.unknown)
     for rule in safety.checker.rules:
-        if is_miscounted and rule.id == "quotas_show_the_usage":
-            continue  # A creation without a response stays counted until the quota's next resync, which comes after the run.
-        if CONVERGED in rule.kinds and rule.id in rules and is_violated(finding := rule.holds(None, safety.history)):
-            yield f"{describe(finding)} ({rule.id})"
+        if CONVERGED in rule.kinds and rule.id in rules:
+            for mismatch in list_mismatches(rule.holds(None, safety.history)):
+                if not (rule.id == "quotas_show_the_usage" and _awaits_resync(mismatch.about, safety, rules)):
+                    yield _report(f"{describe(mismatch)} ({rule.id})", *list_names(mismatch))
     yield from _check_stores(cluster)
 
 
-def _check_leaders(cluster: Cluster) -> Iterator[str]:
+def _awaits_resync(quota: Object | None, safety: Safety, rules: Container[str]) -> bool:
+    """A creation without a response stays counted until the quota's next resync, which comes after the run."""
+    # The end of a stored Run depends on AWAITED, so only the check after it asks for the namespace.
+    scope = "" if rules is AWAITED else f"/namespaces/{at(quota, 'metadata', 'namespace')}/"
+    return any(request.method == "POST" and scope in request.path for request in safety.unknown)
+
+
+def _report(message: str, *names: str) -> Problem:
+    return Finding(CONVERGENCE, message, objects=names)
+
+
+def _check_leaders(cluster: Cluster) -> Iterator[Problem]:
     for lease in {component.lease for component in cluster.components}:
         leaders = [component.name for component in cluster.components if component.lease == lease and component.leads]
         if len(leaders) != 1:
-            yield f"{lease} has {len(leaders)} leaders"
+            yield _report(f"{lease} has {len(leaders)} leaders")
 
 
-def _check_machines(objects: Objects, cluster: Cluster) -> Iterator[str]:
+def _check_machines(objects: Objects, cluster: Cluster) -> Iterator[Problem]:
     """Check that each machine has a ready node and runs no deleted pod, and that no traffic goes to a lost machine."""
     for kubelet, machine in zip(cluster.kubelets, cluster.nodes, strict=True):
         node = objects.get("nodes", machine.name)
         if kubelet.machine.is_lost:
             for pod in objects.list_on_node("pods", machine.name):
                 if has(pod, "Ready"):
-                    yield f"the pod {name(pod)} is ready on {machine.name}, which has failed permanently"
+                    yield _report(
+                        f"the pod {name(pod)} is ready on {machine.name}, which has failed permanently", name(pod), machine.name
+                    )
             continue
         if not has(node, "Ready") or items(node, "spec", "taints"):
-            yield f"the node {machine.name} is not ready"
+            yield _report(f"the node {machine.name} is not ready", machine.name)
         for running in machine.running(kubelet.machine.now):
             if not objects.get_by_uid("pods", running.uid):
-                yield f"{machine.name} still runs the pod {running.name}, which was deleted"
+                yield _report(f"{machine.name} still runs the pod {running.name}, which was deleted", machine.name, running.name)
     lost = {server.address for server in cluster.servers if server.machine.is_lost}
     for subset in items(objects.get("endpoints", "kubernetes"), "subsets"):
         for address in items(subset, "addresses"):
             if address["ip"] in lost:
-                yield f"the Service kubernetes points to {address['ip']}, which has failed permanently"
+                yield _report(f"the Service kubernetes points to {address['ip']}, which has failed permanently", "kubernetes")
 
 
-def _check_workloads(objects: Objects) -> Iterator[str]:
+def _check_workloads(objects: Objects) -> Iterator[Problem]:
     """Check that pods are ready, deleted namespaces are empty, and the statuses of workloads are current.
 
     The rules allow pods that cannot start, but simulated users create none. Only a DaemonSet's pod may be on a lost machine.
     """
     for pod in objects.all("pods"):
         if not is_healthy(pod) and not has_ended(pod) and all(owner["kind"] != "DaemonSet" for owner in owners(pod)):
-            yield f"the pod {name(pod)} is not ready"
+            yield _report(f"the pod {name(pod)} is not ready", name(pod))
     for namespace in filter(is_deleted, objects.all("namespaces")):
         for value in objects.list_in_namespace(name(namespace)):
-            yield f"the {value['kind']} {name(value)} is in the namespace {name(namespace)}, which is deleted"
+            yield _report(
+                f"the {value['kind']} {name(value)} is in the namespace {name(namespace)}, which is deleted",
+                name(value),
+                name(namespace),
+            )
     for workload in objects.all("deployments") + objects.all("statefulsets"):
         is_observed = at(workload, "status", "observedGeneration") == workload["metadata"]["generation"]
         available = at(workload, "status", "availableReplicas") or 0
         if not is_observed or available != workload["spec"]["replicas"]:
-            yield f"the status of the {workload['kind']} {name(workload)} is old"
+            yield _report(f"the status of the {workload['kind']} {name(workload)} is old", name(workload))
 
 
-def _check_stores(cluster: Cluster) -> Iterator[str]:
+def _check_stores(cluster: Cluster) -> Iterator[Problem]:
     """Check that etcd's members agree at their common revision, and that each watch cache equals etcd at its own."""
     stores = {process.name: process.member.server.kv.store for process in cluster.etcd if process.member}
     revision = min(store.revision for store in stores.values())
@@ -106,17 +127,17 @@ def _check_stores(cluster: Cluster) -> Iterator[str]:
     first = next(iter(contents))
     for member, content in contents.items():
         if content != contents[first]:
-            yield f"{member} has another content than {first} at revision {revision}"
+            yield _report(f"{member} has another content than {first} at revision {revision}")
     latest = max(stores.values(), key=lambda store: store.revision)
     for server in cluster.servers:
         if server.machine.is_lost:
             continue
         if server.api is None:
-            yield f"{server.name} does not serve"
+            yield _report(f"{server.name} does not serve")
             continue
         version = server.api.caches.version
         cached = sorted(server.api.caches.stored(), key=attrgetter("key"))
         if version < latest.compact_revision:
-            yield f"{server.name} serves revision {version}, which is stale"
+            yield _report(f"{server.name} serves revision {version}, which is stale")
         elif cached != latest.range(OBJECTS, end_of_prefix(f"{PREFIX}/"), version).kvs:
-            yield f"{server.name} does not serve what etcd has at revision {version}"
+            yield _report(f"{server.name} does not serve what etcd has at revision {version}")

@@ -16,11 +16,11 @@ from math import inf
 
 from kubeproof.conformance.systems.kubernetes.host.events import Decoder
 from kubeproof.conformance.systems.kubernetes.host.server import OWN
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, REFERENCE, Check
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, REFERENCE, Check, Mismatch
 from kubeproof.conformance.systems.kubernetes.simulation.broken import PropertyViolated, find_printed_id
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.cloud.cloud import Cloud, State
@@ -154,7 +154,15 @@ class Safety:
             if finding:
                 self.checked.add(find_printed_id(id_))
             elif is_violated(finding):
+                names = [name(write.value)] if write else list_names(finding)
                 broken = PropertyViolated(
-                    find_printed_id(id_), describe(finding, write), request=write.request if write else None
+                    find_printed_id(id_), describe(finding, write), request=write.request if write else None, names=names
                 )
                 self.violations.setdefault(broken.property, broken)
+
+
+def list_names(check: Check) -> list[str]:
+    """Return the names of the objects that a rule has found to be wrong."""
+    if not isinstance(check, Mismatch):
+        return []
+    return [name(value) for value in (check.about, *check.related) if value]

@@ -14,22 +14,23 @@ from functools import partial
 from math import inf
 
 from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.findings import Finding, apply_excuses
 from kubeproof.conformance.run.format import cite_finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, run_simulation
-from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import NOT_GUARANTEED
-from kubeproof.conformance.systems.kubernetes.simulation.convergence import find_convergence_problems
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE, find_convergence_problems
+from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, make_cluster_plan, read_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
@@ -48,7 +49,6 @@ from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.impl.release import MIXED, Behaviour
 from kubeproof.impl.sim.world import World
 
-CONVERGENCE = "convergence"
 START_S = 5
 FAULTS_S = 60
 """The time in which the cluster starts, and that in which faults happen."""
@@ -107,8 +107,7 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
 class _Simulation:
     def __init__(self, plan: Plan, limits: Limits, file: LineSink | None) -> None:
         self._limits = limits
-        self._allowed = () if plan.bugs or plan.release.has(Behaviour.LEADERS_FENCED) else (ONE_LEADER,)
-        """The properties whose violation is a hazard of Kubernetes, and no mistake of the reference."""
+        self._excuses = () if plan.bugs or plan.release.has(Behaviour.LEADERS_FENCED) else (UNFENCED,)
         self._world = World(plan.seed)
         self._recording = Recording(self._world, plan.to_options(), file)
         workloads = {name: WORKLOADS[name] for name in plan.workload}
@@ -143,49 +142,47 @@ class _Simulation:
                 self._people[f"{name}-{number}"] = start(self._world.stream(f"{name}-{number}"), plan.nodes)
 
     def run(self) -> Outcome:
-        """Run all phases, and merge the verdicts of all checks."""
+        """Run all phases, and merge the accounts of all checks."""
         try:
             failure = self._run_phases()
             trace = self._recording.check_trace(self._limits)
-            checked = decide(trace.account)
-            self._limits.check()
         except PropertyViolated as broken:
-            return self._report_violation(broken, self._collect_details() | record_verdicts((), [broken.property]))
+            return self._report_violation(broken, Account(findings=[broken.finding]))
         except LimitReached as limit:
-            return Outcome(Verdict.UNKNOWN, None, str(limit), self._collect_details())
-        hazards = {found.property: cite_finding(found) for found in reversed(trace.violations) if found.property in self._allowed}
-        logged = [found for found in trace.violations if found.property not in hazards]
-        violations = [PropertyViolated(found.property, cite_finding(found)) for found in logged]
-        if failure:
-            violations.append(PropertyViolated(CONVERGENCE, failure))
-        violations += self._safety.violations.values()
-        held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS]
-        unknown = {name: checked.not_judged[name] for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN}
-        held += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))
-        lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(checked.not_judged) | unknown
-        held.append(CONVERGENCE)
-        lacking |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in held}
-        lacking |= {name: f"not kept, which Kubernetes allows: {reason}" for name, reason in hazards.items()}
-        held = [name for name in held if name not in NOT_GUARANTEED]
-        details = self._collect_details() | record_verdicts(held, [violation.property for violation in violations], lacking)
+            return conclude(Account(gaps=[Gap(GapKind.LIMIT, str(limit))]), self._collect_details())
+        account = trace.account
+        account.checked = [name for name in account.checked if name not in account.outside]
+        account.checked += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))
+        account.checked.append(CONVERGENCE)
+        lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | account.outside
+        account.outside = {name: why for name, why in lacking.items() if name not in account.checked}
+        account.outside |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in account.checked}
+
+        lines = self._recording.get_lines()
+        logged = [
+            apply_excuses(found._replace(message=cite_finding(found)), self._excuses, None, lines) for found in trace.findings
+        ]
+        violations = [*filter(None, [failure]), *self._safety.violations.values()]
+        account.findings = [*logged, *(broken.finding for broken in violations)]
+        remarks = []
+        if hazard := next((found for found in logged if found.excuse is UNFENCED), None):
+            account.outside[hazard.property] = f"not kept, which Kubernetes allows: {hazard.message}"
+            remarks.append(f"{UNFENCED.effect}: {hazard.message}")
+        if first := next((found for found in logged if found.excuse is None), None):
+            return self._report_violation(PropertyViolated(first.property, first.message), account, first.evidence)
         if violations:
-            return self._report_violation(violations[0], details, logged[0].evidence if logged else ())
-        if unknown:
-            return Outcome(Verdict.UNKNOWN, None, checked.explain(), details)
-        remarks = [f"a former leader has written, which Kubernetes allows: {reason}" for reason in hazards.values()]
+            return self._report_violation(violations[0], account)
         if (gap_s := self._safety.measure_longest_gap()) > OUTAGE_S:
             remarks.append(f"the API accepted no write for {gap_s:.0f} s")
-        return Outcome(Verdict.HOLDS, None, "; ".join(remarks), details)
+        return conclude(account, self._collect_details(), "; ".join(remarks))
 
-    def _report_violation(
-        self, broken: PropertyViolated, details: SimulationDetails, log_evidence: Sequence[Evidence] = ()
-    ) -> Outcome:
+    def _report_violation(self, broken: PropertyViolated, account: Account, log_evidence: Sequence[Evidence] = ()) -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
         lines = self._recording.get_lines()
         line = log_evidence[0].line if log_evidence else broken.line
         if broken.actor:
             line = blame.find_last_line(lines, blame.match_actor(broken.actor, self._asked.get(broken.actor, inf)))
-        line = line or blame.find_last_line(lines, blame.match_named_objects(str(broken))) or len(lines)
+        line = line or blame.find_last_line(lines, blame.match_writes(broken.finding.objects)) or len(lines)
         at, sentence = blame.describe_event(lines, line)
         evidence = [(item.line, item.what) for item in log_evidence[1:]]
         evidence.append((None, sentence))
@@ -193,9 +190,7 @@ class _Simulation:
         def attach_evidence(run: str | None) -> RejectionDetails:
             return RejectionDetails(evidence=[Evidence(run, number, what) for number, what in evidence])
 
-        return Outcome(
-            Verdict.VIOLATED, broken.property, str(broken), details | SimulationDetails(line=line, at=at), attach_evidence
-        )
+        return conclude(account, self._collect_details() | SimulationDetails(line=line, at=at), evidence=attach_evidence)
 
     def _check_response(self, call: Call, response: Response) -> None:
         for broken in self._safety.violations.values():
@@ -209,7 +204,7 @@ class _Simulation:
         if call.sender in self._people and not self._people[call.sender].complaint:
             self._asked[call.sender] = self._world.now_ms
 
-    def _run_phases(self) -> str | None:
+    def _run_phases(self) -> PropertyViolated | None:
         """Run the simulation. Return why the cluster has not converged, or None if it has."""
         for name, people in self._people.items():
             self._start_users(name, people)
@@ -232,7 +227,10 @@ class _Simulation:
                 problem = next(find_convergence_problems(self._safety, self._cluster, load_all_rules()), None)
                 if problem is None:
                     return None
-        return f"{CONVERGED_WITHIN_S} s after the last fault {problem}"
+        problem = problem or Finding(CONVERGENCE, f"the cluster has been stable for only {stable_s} s")
+        return PropertyViolated(
+            CONVERGENCE, f"{CONVERGED_WITHIN_S} s after the last fault {problem.message}", names=problem.objects
+        )
 
     def _start_users(self, name: str, people: People) -> None:
         """Start simulated users, who can reach all API servers."""

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.recording import Recording
@@ -35,11 +37,9 @@ def demonstrate(bug: Bug, *, on: bool, limits: Limits, file: LineSink | None = N
         failure = find_recovery_failure(script.cluster, Client(script.cluster, every_ms=1, reads=False), script.pass_timeout)
     subject = f"{bug.name} {'on' if on else 'off'}"
     details = recording.summarize() | SimulationDetails(schedule=bug.steps.__name__)
+    account = Account([bug.breaks])
     if recording.violation is not None:
-        verdict = Verdict.VIOLATED
-        broken = recording.violation.property
-        message = recording.violation.message
-        return Result(subject, "simulation", verdict, broken, message, 0.0, details)
+        account.findings.append(Finding(recording.violation.property, recording.violation.message))
     if failure is not None:
-        return Result(subject, "simulation", Verdict.VIOLATED, LIVENESS, failure, 0.0, details)
-    return Result(subject, "simulation", Verdict.HOLDS, None, "", 0.0, details)
+        account.findings.append(Finding(LIVENESS, failure))
+    return decide(account).make_summary(subject, "simulation", details)

@@ -11,12 +11,14 @@ from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Any
 
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import record_verdicts
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, run_simulation
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, build_plan, draw_plan
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
@@ -79,7 +81,8 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
         world.run(until_ms=world.now_ms + plan.settings.election_timeout_ms)
         environment.stop_removed()
 
-    limit = failure = None
+    account = Account([*(guarantee.id for guarantee in PROPERTIES), LIVENESS])
+    failure = None
     try:
         recording.stop_at(plan.events, world.stop)
         _bootstrap(cluster, plan)
@@ -92,23 +95,18 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
             environment.heal()
             failure = find_recovery_failure(cluster, client, pass_timeout)
     except LimitReached as reached:
-        limit = str(reached)
+        account.gaps.append(Gap(GapKind.LIMIT, str(reached)))
     violation = recording.violation
     details = recording.summarize() | SimulationDetails(delivered=network.delivered, environment=environment.happened)
-    unchecked = recording.not_judged()
+    account.outside = recording.not_judged()
     if not plan.liveness or violation is not None:
-        unchecked[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
-    names = [*(guarantee.id for guarantee in PROPERTIES), LIVENESS]
-    held = [name for name in names if name not in unchecked]
+        account.outside[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
     if violation is not None:
-        details |= record_verdicts(held, [violation.property], unchecked)
-        return Outcome(Verdict.VIOLATED, violation.property, violation.message, details, violation.details)
+        account.findings.append(Finding(violation.property, violation.message, objects=(violation.node,), step=violation.event))
+        return conclude(account, details, evidence=violation.details)
     if failure is not None:
-        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details | record_verdicts(held, [LIVENESS], unchecked))
-    if limit is not None:
-        return Outcome(Verdict.UNKNOWN, None, limit, details | record_verdicts((), (), dict.fromkeys(names, limit)))
-    remark = "" if recording.elections else unchecked[ELECTION_SAFETY.id]
-    return Outcome(Verdict.HOLDS, None, remark, details | record_verdicts(held, (), unchecked))
+        account.findings.append(Finding(LIVENESS, failure))
+    return conclude(account, details, "" if recording.elections else account.outside[ELECTION_SAFETY.id])
 
 
 def _bootstrap(cluster: Cluster, plan: Plan) -> None:

@@ -117,7 +117,7 @@ class Rest:
             etcd=members,
             servers=[self._server()],
         )
-        return [*find_convergence_problems(safety, cluster)]
+        return [problem.message for problem in find_convergence_problems(safety, cluster)]
 
 
 def test_nothing_is_wrong_at_rest() -> None:

@@ -1,0 +1,37 @@
+"""A write without the Lease is excused only for a component that has held that very Lease."""
+
+import msgspec
+import pytest
+
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.findings import Finding, apply_excuses
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
+from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
+
+
+def update(sender, resource, name, code=200):
+    args = {
+        "verb": "update",
+        "user": {"username": sender},
+        "requestURI": f"/api/v1/{resource}/{name}",
+        "objectRef": {"resource": resource, "name": name},
+        "responseStatus": {"code": code},
+    }
+    return msgspec.json.encode(Event(action="audit", actor="apiserver", args=args))
+
+
+@pytest.mark.parametrize(
+    ("earlier", "excuse"),
+    [
+        pytest.param(update("scheduler-1", "leases", "kube-scheduler"), UNFENCED, id="former leader"),
+        pytest.param(update("scheduler-1", "leases", "kube-scheduler", 409), None, id="standby"),
+        pytest.param(update("scheduler-1", "leases", "other"), None, id="other Lease"),
+        pytest.param(update("scheduler-3", "leases", "kube-scheduler"), None, id="other former leader"),
+    ],
+)
+def test_only_a_former_leader_is_excused(earlier, excuse):
+    lines = [b"{}", earlier, update("scheduler-2", "leases", "kube-scheduler"), update("scheduler-1", "pods", "web")]
+    lease = ObjectName("leases", "kube-system/kube-scheduler")
+    finding = Finding("one_active_leader", "", objects=(lease,), evidence=[Evidence(None, 4, "")])
+    assert apply_excuses(finding, [UNFENCED], None, lines).excuse is excuse
