@@ -130,6 +130,7 @@ class _Handler(Handler):
     def handle_crash(self, where: str, error: Exception) -> None:
         """Abort the test. If it continued, a bug of the reference would be blamed on the component under test."""
         error.add_note(f"The reference crashed in: {where}")
+        self.first_crash = self.first_crash or error
         raise error
 
 

@@ -1,4 +1,4 @@
-"""An asyncio event loop that can report when it is idle, and can skip time.
+"""An asyncio event loop that can report when it is idle, can skip time, and loses no exception.
 
 Before the harness declares an operator idle (idleness.py), it must know that none of its own I/O is in flight. asyncio has no
 hook for that, so a custom selector notices when the loop is about to block. When no real process takes part, the selector can
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import selectors
+import ssl
 import time
 from collections.abc import Callable
 from typing import Any
@@ -51,6 +52,27 @@ class EventLoop(asyncio.SelectorEventLoop):
     def __init__(self, skipping: WallClock | None = None) -> None:
         self._counting = _Selector(skipping)
         super().__init__(self._counting)
+        self.first_crash: Exception | None = None
+        """An exception of a callback or a task, which asyncio would only log."""
+
+    def create_task(self, *arguments: Any, **options: Any) -> asyncio.Task[Any]:
+        """Start a task whose exception is noticed even if nothing awaits it."""
+        task = super().create_task(*arguments, **options)
+        task.add_done_callback(self._check_task)
+        return task
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """Keep the exception of a callback."""
+        self.note_error(context.get("exception"))
+
+    def note_error(self, error: BaseException | None) -> None:
+        """Keep an exception, unless it only means that a connection was lost: tests kill their clients."""
+        if isinstance(error, Exception) and not isinstance(error, ConnectionError | ssl.SSLError):
+            self.first_crash = self.first_crash or error
+
+    def _check_task(self, task: asyncio.Task[Any]) -> None:
+        if not task.cancelled():
+            self.note_error(task.exception())
 
     def time(self) -> float:
         """Return the time by which its timers go."""

@@ -153,6 +153,7 @@ class Execution:
             self._deployment.close()
             await self._loop.wait_until_blocked()
             for replica in replicas:
+                self._loop.note_error(replica.endpoint.error)
                 replica.endpoint.abandon()
             await self._loop.wait_until_blocked()
 

@@ -85,6 +85,8 @@ class Harness:
             site = Site(operator, self._guard, Path(folder), self._identity, self._tls, self._runtime)
             execution = Execution(loop, site, cluster, prepared.token, test, judge)
             runner.run(execution.run(choose))
+        if crash := cluster.handler.first_crash or loop.first_crash:
+            raise crash
         record = execution.build_record()
         if record.ending.reason == "no-start":
             lacking = (*self._lost, *(operator.container.notes if operator.container else ()))
