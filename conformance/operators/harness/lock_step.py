@@ -20,7 +20,7 @@ from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, wait_until_idle
 from kubeproof.conformance.operators.harness.inputs import ERRORS_S
 from kubeproof.conformance.operators.harness.log import Log
-from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
+from kubeproof.conformance.operators.harness.record import ErrorResponse, Key, RequestName
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.requests import Requests
 from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED
@@ -345,9 +345,9 @@ class LockStep:
         """Keep track of the requests that have failed. To learn that an object exists, or does not, is no failure."""
         verb = call.attributes.verb
         if response.code < 400 or (response.code == 404 and verb not in ("create", "list", "watch")):
-            self._log.note_success(_describe_call(call))
+            self._log.note_success(_name_call(call))
         elif call.resource and (response.code, verb) != (409, "create") and not DENIAL.search(message_of(response)):
-            self._log.note_failure(_describe_call(call), response.code, message_of(response))
+            self._log.note_failure(_name_call(call), response.code, message_of(response))
         if response.code >= 400 and call.request.method != "GET" and self._cluster.replacement.names:
             self._log.errors[self._make_error(call, response)] = None
 
@@ -363,7 +363,7 @@ class LockStep:
         assert isinstance(response, Response)
         is_usual = response.code < 400 or (response.code, call.request.method) == (404, "GET") or response.code == 501
         if not (is_usual or replica.is_killed):
-            self._log.note("error", f"{_describe_call(call)}: {response.code} {message_of(response)}", replica)
+            self._log.note("error", f"{_name_call(call)}: {response.code} {message_of(response)}", replica)
         self._service.respond(replica, call, outcome.number, response)
         self._is_idle = False
 
@@ -372,7 +372,7 @@ class LockStep:
         if self.silence.burst > BURST_MAX or writes > WRITES_MAX:
             count = f"{WRITES_MAX} writes" if writes > WRITES_MAX else f"{BURST_MAX} requests without a pause"
             raise self._log.make_ending(
-                "no-convergence", f"{self._log.title} has made {count}, the last: {_describe_call(call)}", self.leader
+                "no-convergence", f"{self._log.title} has made {count}, the last: {_name_call(call)}", self.leader
             )
 
     def _require_no_recreation(self, replica: Replica, outcome: Outcome) -> None:
@@ -399,10 +399,10 @@ def _weigh_stale_request(outcome: Outcome) -> float:
     return 1 if outcome.has_written else 0.1
 
 
-def _describe_call(call: Call) -> str:
+def _name_call(call: Call) -> RequestName:
     attributes = call.attributes
     resource = "/".join(filter(None, (call.resource, attributes.subresource))) or call.request.path
-    return " ".join(filter(None, (attributes.verb, resource, "/".join(filter(None, (attributes.namespace, attributes.name))))))
+    return RequestName(attributes.verb, resource, "/".join(filter(None, (attributes.namespace, attributes.name))))
 
 
 def _get_next_version(stream: Stream) -> tuple[int, str]:

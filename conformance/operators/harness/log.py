@@ -19,6 +19,7 @@ from kubeproof.conformance.operators.harness.record import (
     FailedRequest,
     OnlineChecker,
     Reason,
+    RequestName,
 )
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.server import only_updates_times
@@ -47,7 +48,7 @@ class Log:
         self.warnings: dict[str, None] = {}
         self.silences_s: list[float] = []
         """How long the operator was idle before each of its writes."""
-        self.failed: dict[tuple[int, str], FailedRequest] = {}
+        self.failed: dict[tuple[int, RequestName], FailedRequest] = {}
         """By step and request, those whose last attempt has failed."""
         self.errors: dict[ErrorResponse, None] = {}
         self.judged = 0
@@ -82,14 +83,14 @@ class Log:
         else:
             self._entries.append((self._count, entry))
 
-    def note_failure(self, request: str, code: int, message: str) -> None:
+    def note_failure(self, request: RequestName, code: int, message: str) -> None:
         """Note a failure after which the operator should send its request again."""
         step = self._cluster.step
         earlier = self.failed.get((step, request))
         attempts = earlier.attempts + 1 if earlier else 1
         self.failed[step, request] = FailedRequest(step, request, code, message, attempts, len(self._cluster.writes))
 
-    def note_success(self, request: str) -> None:
+    def note_success(self, request: RequestName) -> None:
         """Note that a request needs no further attempt."""
         self.failed.pop((self._cluster.step, request), None)
 

@@ -80,11 +80,22 @@ class RecordedRequest(NamedTuple):
     is_in_webhook: bool = False
 
 
+class RequestName(NamedTuple):
+    """What the attempts of a request have in common. `target` is NAMESPACE/NAME, as far as it has these."""
+
+    verb: str
+    resource: str
+    target: str = ""
+
+    def __str__(self) -> str:
+        return " ".join(filter(None, self))
+
+
 class FailedRequest(NamedTuple):
     """A request that has not succeeded in its step since its `attempts`. The last of them came after `position` writes."""
 
     step: int
-    request: str
+    request: RequestName
     code: int
     message: str
     attempts: int

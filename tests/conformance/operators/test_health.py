@@ -18,6 +18,7 @@ from kubeproof.conformance.operators.harness.record import (
     Key,
     Record,
     RecordedWrite,
+    RequestName,
 )
 from kubeproof.conformance.operators.health import list_doubts
 from kubeproof.conformance.operators.plan import read_plan
@@ -138,14 +139,14 @@ def test_no_condition_may_stay_failed(tmp_path: Path, words: str, is_failed: boo
     ("code", "attempts", "position", "count"), [(422, 1, 0, 1), (403, 3, 1, 1), (403, 1, 1, 0), (409, 3, 0, 0)]
 )
 def test_no_request_may_keep_failing(tmp_path: Path, code: int, attempts: int, position: int, count: int) -> None:
-    failed = FailedRequest(1, "update secrets default/a", code, "no", attempts, position)
+    failed = FailedRequest(1, RequestName("update", "secrets", "default/a"), code, "no", attempts, position)
     found = doubts(tmp_path, record_of({})._replace(failed_requests=(failed,)))
     assert found == [f"`update secrets default/a` keeps failing in step 1: {code} no"] * count
 
 
 @pytest.mark.parametrize(("request_", "count"), [("create secrets missing", 1), ("list optionals.example.com", 0)])
 def test_a_creation_must_find_its_namespace(tmp_path: Path, request_: str, count: int) -> None:
-    failed = FailedRequest(1, request_, 404, "not found", 1, 1)
+    failed = FailedRequest(1, RequestName(*request_.split()), 404, "not found", 1, 1)
     assert len(doubts(tmp_path, record_of({})._replace(failed_requests=(failed,)))) == count
 
 
