@@ -155,14 +155,12 @@ class Oracles(NamedTuple):
         lasting = {difference[:2] for difference in self.reference.expected[fault.step].find_differences(run.restarted)}
         wrong = [difference for difference in list_differences(found) if difference[:2] not in lasting]
         remedy = "a restart of the operator repairs that" if wrong else "not even a restart repairs that"
-        if not wrong and fault.kind != "reuse-name":  # An operator may react only to changes, and not to creations.
+        if not wrong and fault.kind != "reuse-name" and _watches_children(record):
             wrong = [
                 difference for difference in list_differences(found) if difference.original or self._is_maintained(difference)
             ]
         if not wrong:
             return None, [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found.message}"]
-        if fault.resource and not _watches_children(record):
-            return None, [f"the operator does not notice `{fault}`, since it watches none of its children"]
         finding = _make_state_finding(self._select_causes(wrong, run.authored), wrong, fault.step)
         # The kind is part of the id, so that no effect of another fault is accepted along with this one.
         signature = [f"{fault.kind} {part}" for part in read_signature(finding)]

@@ -57,7 +57,8 @@ def test_an_edit_prefers_what_the_operator_maintains() -> None:
         ("new", "new", {"configmaps": 0}, "a restart of the operator repairs that", ""),
         ("old", "edited", {"configmaps": 0}, "not even a restart repairs that", ""),
         ("new", "edited", {"configmaps": 0}, "", "alone, also when it restarts"),
-        ("old", "new", {"configmaps": 1, "shops": 0}, "", "watches none of its children"),
+        ("old", "new", {"configmaps": 1, "shops": 0}, "a restart of the operator repairs that", ""),
+        ("old", "edited", {"configmaps": 1, "shops": 0}, "", "alone, also when it restarts"),
         ("old", "new", {"roles": 0}, "a restart of the operator repairs that", ""),
     ],
 )
@@ -79,6 +80,17 @@ def test_an_edit_must_be_repaired_if_the_operator_wants_the_field(
     findings, notes = oracles_of(write).check(record, {})
     assert [finding in found.message for found in findings] == ([True] if finding else [])
     assert [note in text for text in notes] == ([True] if note else [])
+
+
+def test_a_deleted_child_that_only_a_restart_brings_back_is_a_finding() -> None:
+    history = History(9)
+    history.delete(history.put("ConfigMap", "a"))
+    record = history.record(Fault("delete-child", 1, resource="configmaps"))
+    history.put("ConfigMap", "a")
+    oracles = oracles_of(lambda plain, _: plain.put("ConfigMap", "a"))
+    [finding], notes = oracles.check(record._replace(restarted=history.objects), {})
+    assert finding.message == "after step 1, ConfigMap a is missing (a restart of the operator repairs that)"
+    assert ([key.name for key in finding.objects], notes) == (["a"], [])
 
 
 @pytest.mark.parametrize(("left", "effects"), [((), []), (("a",), ["after step 1, Shop a exists, but should not"])])
