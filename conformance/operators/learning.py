@@ -106,7 +106,7 @@ class OperatorCampaign(Campaign):
         findings: list[Effect] = []
         notes = outcome.notes
         if not outcome.is_clean and not is_starved(outcome.record):
-            oracles = Oracles(self.plan.steps, self.reference)
+            oracles = Oracles(self.plan.steps, self.reference, self.plan.accepted)
             findings, notes = oracles.check(outcome.record, outcome.broken)
             reported, _ = self._split_accepted(findings, outcome.record)
             findings += [

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.churn import find_churn
-from kubeproof.conformance.operators.effects import Effect, list_differences, make_effect, read_signature
+from kubeproof.conformance.operators.effects import Effect, identify, list_differences, make_effect, read_signature
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record
@@ -45,10 +45,11 @@ NOT_RENEWED = "the value of the previous step"
 
 
 class Oracles(NamedTuple):
-    """Checks the tests of a plan with these steps."""
+    """Checks the tests of a plan with these steps, which accepts the effects with these ids."""
 
     steps: Sequence[Step]
     reference: Reference
+    accepted: frozenset[str] = frozenset()
 
     def check(
         self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None = None
@@ -74,15 +75,14 @@ class Oracles(NamedTuple):
         for step, state in enumerate(run.states):
             if state is not None and not (detour and detour.step == step):
                 wrong, harmless = self.check_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
-                if wrong:
-                    findings.append(wrong)
+                findings += wrong
                 notes += harmless
         if record.ending.reason == "step-rejected":
             step = record.ending.step
             findings.append(make_effect(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
         if detour:  # It rightly makes the operator create, delete and generate more.
-            wrong, harmless = self._check_detour(detour, record, run) if record.ending.reason == "completed" else (None, [])
-            return [*findings, *filter(None, [wrong])], sorted({*notes, *harmless})
+            wrong, harmless = self._check_detour(detour, record, run) if record.ending.reason == "completed" else ([], [])
+            return [*findings, *wrong], sorted({*notes, *harmless})
         explained = {difference.object for finding in findings for difference in list_differences(finding) if not difference.path}
         if any(fault.kind == "touch" for fault in faults):
             # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
@@ -96,8 +96,8 @@ class Oracles(NamedTuple):
 
     def check_state(
         self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]
-    ) -> tuple[Effect | None, list[str]]:
-        """Return the finding for the state after a step, if it is wrong, and notes about harmless differences.
+    ) -> tuple[list[Effect], list[str]]:
+        """Return the findings for the state after a step, and notes about harmless differences.
 
         `previous` is the state before the step, if it has converged. `authored` has the objects that the operator has written.
         """
@@ -117,10 +117,22 @@ class Oracles(NamedTuple):
                 subtle.append(difference)
             else:
                 wrong.append(difference)
-        wrong = wrong or subtle or [*self._find_not_renewed(step, state, previous or {})]
-        if not wrong:
-            return None, notes
-        return _make_state_finding(self._select_causes(wrong, authored), wrong, step), notes
+        findings: list[Effect] = []
+        unexplained = self.reference.authored.union(authored)
+        # Each sort of difference usually follows from the one before it. So it is reported only if that is absent or accepted.
+        for candidates in (wrong, subtle, self._find_not_renewed(step, state, previous or {})):
+            differences = [difference for difference in candidates if not findings or difference.object in unexplained]
+            if not differences:
+                continue
+            findings.append(_make_state_finding(self._select_causes(differences, authored), differences, step))
+            if not self.is_accepted(findings[-1], faults):
+                break
+            unexplained -= {difference.object for difference in differences if difference.path[:1] != ("status",)}
+        return findings, notes
+
+    def is_accepted(self, finding: Effect, faults: Sequence[Fault]) -> bool:
+        """Whether the plan accepts a finding in a test with these faults."""
+        return properties.find_acceptance(self.accepted, identify(finding), faults) is not None
 
     def _select_causes(self, wrong: Sequence[Difference], authored: Iterable[str]) -> Sequence[Difference]:
         """Omit the consequences: what built-in controllers make of a wrong object, and the status of a wrong spec."""
@@ -128,11 +140,11 @@ class Oracles(NamedTuple):
         causes = [difference for difference in wrong if difference.object in known] or wrong
         return [difference for difference in causes if difference.path[:1] != ("status",)] or causes
 
-    def _check_detour(self, fault: Fault, record: Record, run: Observation) -> tuple[Effect | None, list[str]]:
-        """Return the finding for the last step of a test with an event that leaves the plan, and notes."""
+    def _check_detour(self, fault: Fault, record: Record, run: Observation) -> tuple[list[Effect], list[str]]:
+        """Return the findings for the last step of a test with an event that leaves the plan, and notes."""
         state = run.states[fault.step] if fault.step < len(run.states) else None
         if state is None:
-            return None, [f"the cluster does not allow `{fault}`"]
+            return [], [f"the cluster does not allow `{fault}`"]
         if fault.kind in NEEDING_REPAIR:
             return self._check_repair(fault, record, state, run)
         if fault.kind == "delete-namespace":
@@ -140,32 +152,39 @@ class Oracles(NamedTuple):
         needless, heartbeats = find_churn(record.writes[record.reached[0] :])
         notes = [f"each reconcile {action}" for action in heartbeats]
         if not needless:
-            return None, notes
+            return [], notes
         effect = f"in reconciles that have nothing to do, the operator {_join_first_few(needless)} again and again"
-        return make_effect(properties.CONVERGES, needless, effect, fault.step), notes
+        return [make_effect(properties.CONVERGES, needless, effect, fault.step)], notes
 
-    def _check_repair(self, fault: Fault, record: Record, state: State, run: Observation) -> tuple[Effect | None, list[str]]:
+    def _check_repair(self, fault: Fault, record: Record, state: State, run: Observation) -> tuple[list[Effect], list[str]]:
         """Check that the operator restores what it evidently wants. To create a child and then leave it alone is a design.
 
-        It wants what it restores after a restart, the fields that it changes with the steps, and that copies agree.
+        It wants what it restores after a restart. If it watches children, it also wants the fields that it changes with the
+        steps, and that copies agree.
         """
         found, _ = self.check_state((), fault.step, state, None, run.authored)
         if not found or run.restarted is None:
-            return None, []
+            return [], []
+        wrong = [difference for finding in found for difference in finding.evidence]
         lasting = {difference[:2] for difference in self.reference.expected[fault.step].find_differences(run.restarted)}
-        wrong = [difference for difference in list_differences(found) if difference[:2] not in lasting]
-        remedy = "a restart of the operator repairs that" if wrong else "not even a restart repairs that"
-        if not wrong and fault.kind != "reuse-name" and _watches_children(record):
-            wrong = [
-                difference for difference in list_differences(found) if difference.original or self._is_maintained(difference)
-            ]
-        if not wrong:
-            return None, [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found.message}"]
+        findings = []
+        if repaired := [difference for difference in wrong if difference[:2] not in lasting]:
+            findings.append(self._make_repair_finding(fault, repaired, run, "a restart of the operator repairs that"))
+        # An operator may react only to changes, and not to the creation with which a name is reused.
+        if fault.kind != "reuse-name" and _watches_children(record):
+            wanted = [difference for difference in wrong if difference.original or self._is_maintained(difference)]
+            if unrepaired := [difference for difference in wanted if difference[:2] in lasting]:
+                findings.append(self._make_repair_finding(fault, unrepaired, run, "not even a restart repairs that"))
+        if findings:
+            return findings, []
+        return [], [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found[0].message}"]
+
+    def _make_repair_finding(self, fault: Fault, wrong: Sequence[Difference], run: Observation, remedy: str) -> Effect:
         finding = _make_state_finding(self._select_causes(wrong, run.authored), wrong, fault.step)
         # The kind is part of the id, so that no effect of another fault is accepted along with this one.
         signature = [f"{fault.kind} {part}" for part in read_signature(finding)]
         named = make_effect(properties.SAME_STATE, signature, f"{finding.message} ({remedy})", fault.step)
-        return named._replace(objects=finding.objects, evidence=finding.evidence), []
+        return named._replace(objects=finding.objects, evidence=finding.evidence)
 
     def _is_maintained(self, difference: Difference) -> bool:
         """Whether the operator gives a field of its object other values in other steps."""
@@ -176,7 +195,7 @@ class Oracles(NamedTuple):
         values = {frozenset(fields.get(path) for fields in shape.objects) for shape in shapes if path not in shape.masks}
         return len(values) > 1
 
-    def _check_remainders(self, step: int, state: State) -> Effect | None:
+    def _check_remainders(self, step: int, state: State) -> list[Effect]:
         """Return a finding for what outlasts a deleted namespace, but not the plain deletion. Other objects go with it."""
         surplus = [
             difference
@@ -184,7 +203,7 @@ class Oracles(NamedTuple):
             if (not difference.path and int(difference.got or 0) > int(difference.expected or 0))
             or (difference.path == ("metadata", "deletionTimestamp") and difference.got)
         ]
-        return _make_state_finding(self._select_causes(surplus, ()), surplus, step) if surplus else None
+        return [_make_state_finding(self._select_causes(surplus, ()), surplus, step)] if surplus else []
 
     def find_hidden_status(self, finding: Effect) -> list[Effect]:
         """Return a finding for a wrong status that was listed only as a consequence. Accepting the cause does not accept it."""
@@ -276,7 +295,10 @@ def _blame_upgrade(record: Record, extra: list[Effect]) -> list[Effect]:
         return extra
     effect = f"the new version {_join_first_few(sorted(actions))}"
     explained = [finding._replace(message=f"{effect}: {finding.message}") for finding in extra]
-    return explained or [make_effect(properties.NO_EXTRA_DELETION, actions, effect, step)]
+    if explained and len(actions) == 1:
+        return explained
+    # Pods are counted only by their kind, so to accept those of one workload would accept the others' too.
+    return [*explained, make_effect(properties.NO_EXTRA_DELETION, actions, effect, step)]
 
 
 def _is_subtle(difference: Difference, state: State) -> bool:

@@ -19,12 +19,11 @@ from multiprocessing import parent_process
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.operators import states
-from kubeproof.conformance.operators.effects import identify
+from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import DETOURS, Fault, Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.observation import Observer
 from kubeproof.conformance.operators.oracles import Oracles, list_triggered_faults, make_invariant_finding
-from kubeproof.conformance.operators.properties import find_acceptance
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Kind, Object
@@ -185,8 +184,7 @@ class _TestMonitor(InvariantMonitor):
 
     def __init__(self, tester: Tester, task: Task, setup: Mapping[Key, Object]) -> None:
         super().__init__(task.select_invariants(tester.invariants), setup)
-        self.oracles = Oracles(tester.operator.steps, task.reference)
-        self._tester = tester
+        self.oracles = Oracles(tester.operator.steps, task.reference, tester.accepted)
         self._task = task
         self._observer = Observer(task.reference.random_names, task.reference.literal)
         self._judged: dict[int, tuple[State, states.State]] = {}
@@ -208,7 +206,7 @@ class _TestMonitor(InvariantMonitor):
         previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
         wrong, _ = self.oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
         if wrong:
-            return None if self._is_accepted(identify(wrong)) or task.last is not None else False
+            return None if all(map(self._is_accepted, wrong)) or task.last is not None else False
         if unmet := self.list_unmet(step, state):
             return False if any(map(self._ends_test, unmet)) else None
         return None if step in task.waits else True
@@ -219,10 +217,10 @@ class _TestMonitor(InvariantMonitor):
 
     def _ends_test(self, name: str) -> bool:
         """Whether violating this invariant ends the test. The runs from which the baseline is learnt must always complete."""
-        return bool(self._task.reference.expected) and not self._is_accepted(identify(make_invariant_finding(name, 0)))
+        return bool(self._task.reference.expected) and not self._is_accepted(make_invariant_finding(name, 0))
 
-    def _is_accepted(self, effect_id: str) -> bool:
-        return find_acceptance(self._tester.accepted, effect_id, self._task.test.faults) is not None
+    def _is_accepted(self, finding: Effect) -> bool:
+        return self.oracles.is_accepted(finding, self._task.test.faults)
 
 
 def become_worker() -> None:

@@ -10,6 +10,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.operators.churn import find_churn
+from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.harness.children import find_blocked_owner, generate_edits
 from kubeproof.conformance.operators.harness.events import compose_object, list_events
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, Point, Step
@@ -213,3 +214,36 @@ def test_a_flaw_of_the_namespace_controller_is_not_blamed_on_the_operator() -> N
     operator = widgets.operator(steps=[Step("create", namespace), Step("create", pod), Step("delete", namespace)], nodes=1)
     record = widgets.run(operator)
     assert (record.ending.reason, record.violated_rules) == ("completed", {})
+
+
+def test_what_a_restart_repairs_hides_nothing_that_it_does_not() -> None:
+    def write(history: History, _: bool = False) -> None:
+        history.put("ConfigMap", "a", data={"k": "old"})
+        history.end_step()
+        history.put("ConfigMap", "a", data={"k": "new"})
+        history.put("Role", "b")
+
+    history = History(9)
+    write(history)
+    history.delete(history.writes[-1].new)
+    history.put("ConfigMap", "a", data={"k": "old"})
+    record = history.record(Fault("delete-child", 2, resource="roles"))
+    history.put("Role", "b")
+    findings, _ = oracles_of(write).check(record._replace(restarted=history.objects, watched_since={"roles": 0}), {})
+    assert [[key.name for key in finding.objects] for finding in findings] == [["b"], ["a"]]
+
+
+def test_the_accepted_rollout_of_an_upgrade_hides_no_other() -> None:
+    def find_ids(restarted: str) -> set[str]:
+        history = History(9)
+        for name in "ab":
+            history.put("Deployment", name, spec={"template": "old" if name in restarted else "new"})
+        for name in restarted:
+            history.put("Deployment", name, spec={"template": "new"})
+            history.delete(history.put("Pod", "web-", actor="replicaset-controller"))
+        record = history.record(Fault("upgrade", 1))
+        writes = [write._replace(key=write.key._replace(resource=f"{write.key.resource}.apps")) for write in record.writes]
+        oracles = oracles_of(lambda plain, _: [plain.put("Deployment", name, spec={"template": "new"}) for name in "ab"])
+        return {*map(identify, oracles.check(record._replace(writes=writes, reached=(2,)), {})[0])}
+
+    assert find_ids("a") < find_ids("ab")

@@ -564,3 +564,14 @@ def test_a_later_certificate_may_have_other_dates_but_no_shorter_chain(chain: in
         it.secret("a", crt="".join(f"-----BEGIN CERTIFICATE-----\n{body}-----END CERTIFICATE-----\n" for body in bodies))
 
     assert len(findings(write)) == count
+
+
+def test_an_accepted_effect_hides_no_subtler_one_of_another_object() -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.put("ConfigMap", "a", data={"k": "Old" if is_test else "New"})
+        it.put("Pod", "b", spec={"containers": [{"name": name} for name in ("yx" if is_test else "xy")]})
+
+    [known] = findings(story)
+    oracles = oracles_of(story)._replace(accepted=frozenset({identify(known)}))
+    found, _ = oracles.check(recorded(story, 9, DOWN), {})
+    assert [[key.name for key in finding.objects] for finding in found] == [["a"], ["b"]]
