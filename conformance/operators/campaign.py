@@ -32,7 +32,7 @@ from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import format_denied_request, list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NEVER_CALLED, find_acceptance
+from kubeproof.conformance.operators.properties import NEVER_CALLED, NO_EXIT, find_acceptance, make_group_id
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
@@ -48,6 +48,8 @@ REPLAY_PATIENCE = 4
 """A replay waits this many times as long as a test, so that slow timers of the operator fire."""
 RETRY_S = 65.0
 """A replay waits so long for the retry of a failed request. Fixed delays of up to a minute are common, and kopf's default."""
+EXIT_ID = make_group_id(NO_EXIT, ["exit"])
+"""A plan that accepts this effect does not accept what goes wrong after the restart."""
 TESTS_PER_EVENT = 4
 """Events are repeated in other steps and at other requests until there is one for so many tests with other single faults."""
 FAULT_FREE_RUNS = VOTERS
@@ -367,6 +369,8 @@ class Campaign(ABC):
         test = OperatorTest(case.faults, case.order, seed, patience_s, self.probe.startup, self.timer_s)
         if is_patient and case.faults:
             test = test._replace(retry_s=RETRY_S)
+        if find_acceptance(self.plan.accepted, EXIT_ID, case.faults):
+            test = test._replace(survives_exits=True)
         return Task(test, self.reference, waits)
 
     # ---- outcomes
@@ -383,6 +387,8 @@ class Campaign(ABC):
         # A known problem may end a test early. But an unexpected state leaves the later steps untested.
         is_excused = bool(passed.accepted or passed.hazards) and reason != "unexpected-state"
         is_pass = is_reached and (reason == "completed" or is_excused)
+        if passed.accepted and reason != "completed":
+            passed = passed._replace(notes=[*passed.notes, "a test with an accepted effect ends before its steps have converged"])
         if is_replay:
             self.ledger.mark_replayed(entry)
         if findings:

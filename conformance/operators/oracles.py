@@ -350,9 +350,9 @@ def list_rule_findings(record: Record) -> Iterator[Effect]:
 
 def check_ending(record: Record) -> Iterator[Effect]:
     """Yield a finding if the operator has exited, has not started again, or has not converged."""
-    reason, step, message, _ = record.ending
-    if reason in ("exit", "no-start", "no-convergence"):
-        yield make_effect(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
+    for reason, step, message, _ in (*record.exits, record.ending):
+        if reason in ("exit", "no-start", "no-convergence"):
+            yield make_effect(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
 
 
 def format_denied_request(denied: Denied) -> str:

@@ -260,6 +260,8 @@ class OperatorTest(NamedTuple):
     """The longest time for which the operator delays its reaction to an event, as the Job controller does to batch them."""
     retry_s: float = 0.0
     """If longer than the patience, how long an unexpected state waits for the retry of a failed request."""
+    survives_exits: bool = False
+    """Whether an operator that exits after a fault is restarted. Otherwise that ends the test."""
 
     def name_replica(self, replica: int, title: str) -> str:
         """Return a replica's name in messages. It needs a number only in tests with a pause, where two run concurrently."""

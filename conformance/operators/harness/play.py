@@ -69,6 +69,8 @@ SCHEDULE_S = 3
 """So long after a whole minute, a CronJob that is due every few seconds has been due in it."""
 REFUSED_S = 10
 """While the operator's webhook is down, the clock stops after this time. Else backoffs would grow beyond the step's horizon."""
+EXITS_MAX = 5
+"""An operator that exits more often in one test is in a crash loop."""
 RESYNCS = 12
 TOUCHES_PER_RESYNC = 6
 RESYNCS_WITH_WRITES = 4
@@ -133,6 +135,7 @@ class Execution:
         """The replicas whose watches resume once everything else is at rest, each with the fault that holds them."""
         self._without_effect: list[int] = []
         self._skipped: list[int] = []
+        self._exits: list[Ending] = []
         self._restarted: State | None = None
 
     async def run(self, choose: ChooseStep | None = None) -> None:
@@ -195,6 +198,7 @@ class Execution:
             errors=tuple(self._log.errors),
             watched_since=self._service.watched_since,
             restarted=self._restarted,
+            exits=tuple(self._exits),
             served_webhooks=frozenset(self._deployment.webhooks.served),
             unserved_webhooks=self._deployment.webhooks.list_unserved(),
         )
@@ -384,7 +388,7 @@ class Execution:
             if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_leaderless:
                 lock_step.staleness = 0
                 await self._deployment.start()
-            elif await self._deployment.is_starting() and not lock_step.is_too_stale:
+            elif await self._is_starting() and not lock_step.is_too_stale:
                 await lock_step.sleep(SLICE_S)
                 silence.in_step_s = 0
                 if silence.missing_s <= 0 and self._lagging and self._lagging[-1][1].kind == "lag":
@@ -403,6 +407,21 @@ class Execution:
             else:
                 lock_step.staleness = 0
                 return
+
+    async def _is_starting(self) -> bool:
+        """Whether the leader is starting, possibly after an exit that the test survives. Raises Ended."""
+        try:
+            return await self._deployment.is_starting()
+        except Ended as end:
+            has_fault = any(position is not None for position in self._points.reached)
+            if not (end.ending.reason == "exit" and self._test.survives_exits and has_fault):
+                raise
+            if len(self._exits) == EXITS_MAX:
+                raise self._log.make_ending("no-convergence", f"after {EXITS_MAX} restarts, {end.ending.message}") from None
+            self._exits.append(end.ending)
+            self._deployment.kill(self._lock_step.leader)
+            await self._deployment.start()
+            return True
 
     async def _end_lag(self) -> None:
         replica, fault = self._lagging.pop()

@@ -244,6 +244,8 @@ class Record(NamedTuple):
     """The resources that the operator has watched, each with the first such step."""
     restarted: State | None = None
     """If the last state is unexpected after an event that needs a repair, the state after a restart of the operator."""
+    exits: tuple[Ending, ...] = ()
+    """The exits after which the operator was restarted, and the test has continued."""
     served_webhooks: frozenset[Webhook] = frozenset()
     unserved_webhooks: Mapping[Webhook, str] = {}
     """The webhooks of which no call has succeeded, or that a step has passed without a call, each with the reason."""

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import kubeproof
-from kubeproof.conformance.operators import tester
+from kubeproof.conformance.operators import campaign, tester
 from kubeproof.conformance.operators.harness.inputs import OperatorTest, Step
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.run.unfinished import hash_program
@@ -93,3 +93,14 @@ def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tm
     task = tester.Task(OperatorTest(patience_s=0.1), Reference(""), last=0)
     results = [*Processes(1).map_unordered(actor.do, [task, task], lambda: None)]
     assert [(outcome.record.ending.step, files) for outcome, files in results] == [(0, {})] * 2
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("bug", "violated"), [("first-only", "same_state"), pytest.param("none", None, marks=pytest.mark.slow)])
+def test_an_accepted_exit_hides_nothing_that_follows_the_restart(
+    plan: Path, monkeypatch: pytest.MonkeyPatch, bug: str, violated: str | None
+) -> None:
+    monkeypatch.setattr(campaign, "RETRY_S", 0)
+    plan.write_text(json.dumps(json.loads(plan.read_text()) | {"accept": [f"{campaign.EXIT_ID}@reject"]}))
+    result = kubeproof.operator(plan, [*widgets.COMMAND, "panics", bug], only="^reject 1.*a-2 #1$", patience_s=0.3)
+    assert (result.property, result.holds) == (violated, not violated), result
