@@ -32,7 +32,7 @@ from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import format_denied_request, list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NEVER_CALLED, NO_EXIT, find_acceptance, make_group_id
+from kubeproof.conformance.operators.properties import IRREVERSIBLE, NEVER_CALLED, NO_EXIT, find_acceptance, make_group_id
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
@@ -378,6 +378,7 @@ class Campaign(ABC):
     def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
         """Enter the outcome of a test in the ledger, as passed, failed, or to be tried again."""
         record = outcome.record
+        entry.was_starved |= is_starved(record)
         is_reached = list_triggered_faults(record) == entry.case.faults and not is_starved(record)
         if not list_triggered_faults(record) and entry.case.faults:
             self._handle_fault_free_run(outcome)
@@ -413,6 +414,8 @@ class Campaign(ABC):
     def _was_impatient(self, entry: Entry, replay: Record) -> bool:
         """Whether a test has failed only because it did not wait for a timer, which has fired in its replay."""
         assert entry.failure
+        if any(finding.property in IRREVERSIBLE for finding in entry.failure.findings):
+            return False
         eventual = {invariant.name for invariant in self.plan.invariants if invariant.is_eventual}
         has_only_waited = all(finding.property in eventual for finding in entry.failure.findings)
         is_detour = any(fault.kind in DETOURS for fault in entry.case.faults)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Point
-from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, Case, Status
+from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, Entry, Status
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -57,9 +57,12 @@ def _find_slow_retry(campaign: Campaign) -> Iterator[Gap]:
 
 def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:
     ledger = campaign.ledger
-    if missed := [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not is_repetition(entry.case, campaign)]:
+    if missed := [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not is_repetition(entry, campaign)]:
         tests = format_count(len(missed), "test")
         yield Gap(GapKind.FAILED_WORK, f"the faults of {tests} never reached their points, such as `{missed[0].case}`")
+    selected = [entry for entry in ledger.entries.values() if entry.case.faults]
+    if selected and all(entry.passed and entry.passed.is_event_refused for entry in selected):
+        yield Gap(GapKind.FAILED_WORK, f"no fault was tried, since the cluster does not allow `{selected[0].case}`")
 
 
 def _find_untested_write(campaign: Campaign) -> Iterator[Gap]:
@@ -76,13 +79,13 @@ def _find_untested_write(campaign: Campaign) -> Iterator[Gap]:
             return
 
 
-def is_repetition(case: Case, campaign: Campaign) -> bool:
+def is_repetition(missed: Entry, campaign: Campaign) -> bool:
     """Whether a test is about a request that has had the same fault earlier in its step.
 
     Events that arrive together start one reconcile or two, so the last of these requests need not occur in a test.
     """
-    fault = case.faults[0] if len(case.faults) == 1 else None
-    if not (fault and fault.point and fault.kind in AT_REQUESTS):
+    fault = missed.case.faults[0] if len(missed.case.faults) == 1 else None
+    if missed.was_starved or not (fault and fault.point and fault.kind in AT_REQUESTS):
         return False
     tested = (
         other for entry in campaign.ledger.list_with_status(*DECIDED) for other in entry.case.faults if other.kind == fault.kind

@@ -114,7 +114,7 @@ class OperatorCampaign(Campaign):
             ]
         findings, accepted = self._split_accepted(findings, outcome.record)
         denied: Sequence[Denied] = outcome.record.denied
-        return findings, Pass(notes, accepted, denied, outcome.followers)
+        return findings, Pass(notes, accepted, denied, outcome.followers, is_event_refused=outcome.record.is_event_refused)
 
     def _spoils_tests(self, finding: Effect) -> bool:
         return finding.property != NO_DENIED_REQUEST

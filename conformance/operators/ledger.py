@@ -56,6 +56,7 @@ class Pass(NamedTuple):
     hazards: Sequence[str] = ()
     retry_s: float = 0.0
     """The delay of a retry for which not even the patience of a replay was enough."""
+    is_event_refused: bool = False
 
 
 class Failure(NamedTuple):
@@ -89,6 +90,7 @@ class Entry:
     tries: int = 0
     replays: int = 0
     is_running: bool = False
+    was_starved: bool = False
     passed: Pass | None = None
     failure: Failure | None = None
 

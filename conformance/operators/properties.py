@@ -35,6 +35,8 @@ PROPERTIES = (
     NO_VALUE_REGENERATED,
     NO_DENIED_REQUEST,
 )
+IRREVERSIBLE = frozenset(PROPERTIES) - {CONVERGES, SAME_STATE}
+"""The properties whose violations remain however long a test waits."""
 NEVER_READY = "never_ready"
 NEVER_CONNECTS = "never_connects"
 NEVER_CALLED = "never_called"

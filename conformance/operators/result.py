@@ -235,9 +235,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     if campaign.unsampled:
         unsampled = format_count(campaign.unsampled, "test")
         yield f"races, batches and events are sampled, repetitions last: `--only .` runs {unsampled} more"
-    if missed := [
-        entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if is_repetition(entry.case, campaign)
-    ]:
+    if missed := [entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if is_repetition(entry, campaign)]:
         yield f"repeated requests did not occur again in {format_count(len(missed), 'test')}, such as `{missed[0]}`"
     samples = campaign.samples
     for order in ORDERS:

@@ -135,6 +135,7 @@ class Execution:
         """The replicas whose watches resume once everything else is at rest, each with the fault that holds them."""
         self._without_effect: list[int] = []
         self._skipped: list[int] = []
+        self._is_event_refused = False
         self._exits: list[Ending] = []
         self._restarted: State | None = None
 
@@ -198,6 +199,7 @@ class Execution:
             errors=tuple(self._log.errors),
             watched_since=self._service.watched_since,
             restarted=self._restarted,
+            is_event_refused=self._is_event_refused,
             exits=tuple(self._exits),
             served_webhooks=frozenset(self._deployment.webhooks.served),
             unserved_webhooks=self._deployment.webhooks.list_unserved(),
@@ -701,6 +703,7 @@ class Execution:
             await self._converge()
         self._mark_reached(index)
         if not await self._cause_event(fault):
+            self._is_event_refused = True
             return
         is_expected = await self._await_state()
         self._cluster.rules.check_converged(self._cluster.now)

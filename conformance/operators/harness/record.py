@@ -244,6 +244,8 @@ class Record(NamedTuple):
     """The resources that the operator has watched, each with the first such step."""
     restarted: State | None = None
     """If the last state is unexpected after an event that needs a repair, the state after a restart of the operator."""
+    is_event_refused: bool = False
+    """Whether the cluster has not allowed the everyday event of the test, such as the edit of an immutable child."""
     exits: tuple[Ending, ...] = ()
     """The exits after which the operator was restarted, and the test has continued."""
     served_webhooks: frozenset[Webhook] = frozenset()

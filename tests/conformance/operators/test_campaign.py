@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 from xml.etree import ElementTree
@@ -60,6 +60,8 @@ class Run(NamedTuple):
     reads: int = 0
     """How often the operator reads a Secret."""
     steps_without_effect: tuple[int, ...] = ()
+    more: Mapping[str, Any] = {}
+    """Further fields of the record."""
 
 
 Script = Callable[[str, int, OperatorTest], Run | None]
@@ -102,7 +104,7 @@ class Scripted:
         reached = (1 if run.is_reached else None,) * len(test.faults)
         requests = tuple(RecordedRequest(Point(1, "get", "secrets", "default/a", number + 1)) for number in range(run.reads))
         record = Record(test, ending, states, (*writes,), timeline, reached, run.denied, longest_silence_s=run.silence_s)
-        return record._replace(requests=requests, steps_without_effect=run.steps_without_effect)
+        return record._replace(requests=requests, steps_without_effect=run.steps_without_effect, **run.more)
 
 
 @pytest.fixture
@@ -495,3 +497,19 @@ def test_the_last_update_of_each_step_is_tested_first() -> None:
     points = [Point(step, "update", "shops/status", "a", number) for step in (1, 2) for number in (1, 2)]
     tests.add(Case((Fault("reject", point.step, point),), OperatorTest().order) for point in points)
     assert [points.index(entry.case.faults[0].point) for entry in iter(tests.take, None)] == [1, 3, 0, 2]
+
+
+def test_a_repeated_request_at_which_the_lease_is_always_lost_is_a_gap(scripted: Any) -> None:
+    scripted(lambda name, *_: Run(reads=2, exits=name == "fail-read 1 get secrets default/a #2", log="leader election lost"))
+    assert result(only="^fail-read").verdict == "unknown"
+
+
+def test_refused_events_alone_are_no_pass(scripted: Any) -> None:
+    scripted(lambda name, *_: Run(more={"is_event_refused": name.startswith("down")}))
+    assert [result(only=only).verdict for only in ("^down", "^down|^reject")] == ["unknown", "holds"]
+
+
+def test_a_slow_recovery_does_not_explain_a_denied_request(scripted: Any) -> None:
+    failing = Run("a", denied=(Denied("get", "", "secrets", "default"),))
+    scripted(lambda name, count, _: (Run(silence_s=15) if count else failing) if name == KILL else None)
+    assert result(replay=KILL).verdict == "unknown"
