@@ -29,6 +29,7 @@ from kubeproof.conformance.operators.harness.record import (
     Record,
     RecordedRequest,
     RecordedWrite,
+    Webhook,
 )
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.run.limits import LimitReached
@@ -513,3 +514,22 @@ def test_a_slow_recovery_does_not_explain_a_denied_request(scripted: Any) -> Non
     failing = Run("a", denied=(Denied("get", "", "secrets", "default"),))
     scripted(lambda name, count, _: (Run(silence_s=15) if count else failing) if name == KILL else None)
     assert result(replay=KILL).verdict == "unknown"
+
+
+HOOKS = [Webhook(f"hook{number}.example.com", "https://hooks.default.svc") for number in (1, 2)]
+
+
+def test_each_webhook_that_nothing_serves_is_a_gap_until_it_is_accepted(scripted: Any) -> None:
+    scripted(lambda *_: Run(more={"unserved_webhooks": dict.fromkeys(HOOKS, "refused")}))
+    for webhook in HOOKS:
+        found = result(replay=KILL)
+        assert (found.verdict, webhook.name in found.message) == ("unknown", True)
+        command("operator", "plan.yaml", "--accept", re.findall(r"never_called-\w+", found.message)[0])
+    assert result(replay=KILL).holds
+
+
+@pytest.mark.parametrize(("served", "verdict"), [(HOOKS[0], "holds"), (HOOKS[1], "unknown")])
+def test_a_webhook_may_fail_under_a_fault_if_it_is_served_otherwise(scripted: Any, served: Webhook, verdict: str) -> None:
+    failing = Run(more={"unserved_webhooks": {HOOKS[0]: "refused"}})
+    scripted(lambda name, *_: failing if name == KILL else Run(more={"served_webhooks": {served}}))
+    assert result(replay=KILL).verdict == verdict

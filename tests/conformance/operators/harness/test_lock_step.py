@@ -20,6 +20,7 @@ from kubeproof.impl.client.requests import create
 from tests.conformance.operators.harness.widgets import (
     COMMAND,
     CREATE,
+    DEFINITION,
     DELETE,
     GROW,
     STARTUP,
@@ -194,10 +195,32 @@ def test_its_webhook_is_called(faults: tuple[Fault, ...]) -> None:
     assert any("connection refused" in each.text for each in record.timeline) == bool(faults)
 
 
+@pytest.mark.long
+def test_only_webhooks_that_a_request_needs_in_vain_are_unserved() -> None:
+    at_url = HOOK | {"name": "url.demo.example", "clientConfig": {"url": "https://127.0.0.1:1"}, "failurePolicy": "Ignore"}
+    unmatched = at_url | {"name": "unmatched.demo.example", "objectSelector": {"matchLabels": LABELS}}
+    install = Step("create", WEBHOOKS | {"kind": "ValidatingWebhookConfiguration", "webhooks": [at_url, unmatched]})
+    record = run(operator("webhook={webhook_port}", setup=[WEBHOOKS], steps=[install, CREATE]), judge=Counts([0, 2]))
+    assert [webhook.name for webhook in record.served_webhooks] == [HOOK["name"]]
+    assert [webhook.name for webhook in record.unserved_webhooks] == [at_url["name"]]
+
+
+@pytest.mark.long
+def test_a_conversion_webhook_that_nothing_serves_is_named() -> None:
+    [stored] = DEFINITION["spec"]["versions"]
+    webhook = {"clientConfig": {"service": HOOK["clientConfig"]["service"]}, "conversionReviewVersions": ["v1"]}
+    spec = {"versions": [stored, stored | {"name": "v2", "storage": False}]}
+    spec["conversion"] = {"strategy": "Webhook", "webhook": webhook}
+    step = Step("create", CREATE.value | {"apiVersion": "demo.example/v2"})
+    record = run(operator(setup=[DEFINITION | {"spec": DEFINITION["spec"] | spec}], steps=[step]), judge=Counts([2]))
+    assert [webhook.name for webhook in record.unserved_webhooks] == [WIDGETS]
+
+
 def test_a_webhook_that_it_does_not_serve_is_named() -> None:
     record = run(operator(setup=[WEBHOOKS]), judge=Counts([2]))
     assert (maps(record.states[1]), record.webhook_calls) == (["a-1", "a-2"], 0)
     assert any('"widgets.demo.example" was not called' in each for each in record.warnings)
+    assert [webhook.name for webhook in record.unserved_webhooks] == [HOOK["name"]]
 
 
 @pytest.mark.parametrize(
