@@ -37,6 +37,7 @@ from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.unfinished import Unfinished, hash_input, hash_program
@@ -110,6 +111,8 @@ class Campaign(ABC):
         self.checked_rules: set[str] = set()
         """The rules of Kubernetes that a write of some test could have violated."""
         self.unchecked_rules: dict[str, str] = {}
+        self.gaps: dict[tuple[GapKind, tuple[str, ...] | None], Gap] = {}
+        """The first gap of the tests' records for each kind and set of properties."""
         self.resumed = self.runs = 0
         self.processor_s = 0.0
         self._served_webhooks: set[Webhook] = set()
@@ -400,16 +403,19 @@ class Campaign(ABC):
                 fault.kind in LASTING_ERRORS for fault in entry.case.faults
             ):
                 passed = passed._replace(retry_s=record.longest_silence_s)
-            self._pass(entry, passed._replace(notes=[*passed.notes, note]))
+            self._pass(entry, record, passed._replace(notes=[*passed.notes, note]))
         elif not is_replay and is_pass:
-            self._pass(entry, passed)
+            self._pass(entry, record, passed)
         elif not is_replay:
             self.ledger.mark_undecided(entry)
             self._blame_first_fault(outcome)
 
-    def _pass(self, entry: Entry, passed: Pass) -> None:
+    def _pass(self, entry: Entry, record: Record, passed: Pass) -> None:
         self.ledger.mark_passed(entry, passed)
-        self._kept.add(str(entry.case), passed)
+        # A test with a gap of its own runs again in a resumed campaign, which would otherwise lose that gap.
+        known = self._served_webhooks.union(*(sample.unserved_webhooks for sample in self.samples))
+        if not record.gaps and known.issuperset(record.unserved_webhooks):
+            self._kept.add(str(entry.case), passed)
 
     def _was_impatient(self, entry: Entry, replay: Record) -> bool:
         """Whether a test has failed only because it did not wait for a timer, which has fired in its replay."""
@@ -441,6 +447,8 @@ class Campaign(ABC):
             self.runs += 1
             self.checked_rules |= outcome.record.checked_rules
             self.unchecked_rules |= outcome.record.unchecked_rules
+            for gap in outcome.record.gaps:
+                self.gaps.setdefault((gap.kind, gap.properties), gap)
             self._served_webhooks |= outcome.record.served_webhooks
             self._unserved_webhooks |= outcome.record.unserved_webhooks
             self.processor_s += outcome.record.processor_s

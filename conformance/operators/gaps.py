@@ -27,6 +27,7 @@ def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None
         yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'group')} of tests failed {reason}")
     yield from _find_missed_faults(campaign)
     yield from _find_untested_write(campaign)
+    yield from campaign.gaps.values()
 
 
 def _explain_interruption(campaign: Campaign, interruption: LimitReached | WorkerLost) -> Gap:

@@ -32,6 +32,7 @@ from kubeproof.conformance.operators.harness.record import (
     Webhook,
 )
 from kubeproof.conformance.operators.ledger import Case
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
@@ -533,3 +534,17 @@ def test_a_webhook_may_fail_under_a_fault_if_it_is_served_otherwise(scripted: An
     failing = Run(more={"unserved_webhooks": {HOOKS[0]: "refused"}})
     scripted(lambda name, *_: failing if name == KILL else Run(more={"served_webhooks": {served}}))
     assert result(replay=KILL).verdict == verdict
+
+
+def test_the_gap_of_one_test_outlasts_an_interruption(scripted: Any) -> None:
+    def script(name: str, *_: object) -> Run | None:
+        if runs[KILL] and not is_resumed:
+            raise LimitReached("time limit of 9 s reached")
+        return Run(more={"gaps": (Gap(GapKind.UNREAD, "an object is unread", ("a_rule",)),)}) if name == KILL else None
+
+    runs = scripted(script)
+    is_resumed = False
+    command("operator", "plan.yaml", "--", "manager")
+    is_resumed = True
+    code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
+    assert (code, "an object is unread" in text) == (2, True)
