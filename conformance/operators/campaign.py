@@ -184,10 +184,10 @@ class Campaign(ABC):
     def _split_accepted(self, findings: Sequence[Effect], record: Record) -> tuple[list[Effect], list[tuple[str, str]]]:
         """Return the findings that the plan does not accept in this test, and for the others its entry and the effect."""
         reported = []
-        accepted = {}
+        accepted: dict[str, str] = {}
         for finding in findings:
             if entry := find_acceptance(self.plan.accepted, identify(finding), list_triggered_faults(record)):
-                accepted[entry] = finding.message
+                accepted.setdefault(entry, finding.message)
             else:
                 reported.append(finding)
         return reported, [*accepted.items()]

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import groupby
 
-from kubeproof.conformance.operators.effects import identify, list_differences, read_signature
+from kubeproof.conformance.operators.effects import Effect, identify, list_differences, read_signature
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import NEEDING_REPAIR, Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, USER, Record, RecordedWrite
@@ -77,7 +77,8 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
     """Explain the tests that have one effect. `replay` is the command that repeats the simplest of them."""
     first = find_simplest(members)
     assert first.failure
-    record, _, (finding, *others) = first.failure
+    record = first.failure.record
+    finding, *others = _drop_repetitions(first.failure.findings)
     differences = next(filter(None, map(list_differences, (finding, *others))), [])
     events = [*merge_timeline(record)]
     if finding.step is not None and list_differences(finding):  # What follows a wrong state does not explain it.
@@ -106,6 +107,14 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
         timeline=[*_trim_around_fault(events)],
         replay=replay,
     )
+
+
+def _drop_repetitions(findings: Iterable[Effect]) -> list[Effect]:
+    """Keep the first finding of each id. A rule has one for each wrong object in each step."""
+    firsts: dict[str, Effect] = {}
+    for finding in findings:
+        firsts.setdefault(identify(finding), finding)
+    return [*firsts.values()]
 
 
 def account_for_group(members: Sequence[Entry]) -> Account:
