@@ -7,6 +7,7 @@ to learn the state after each step, and then runs a test for each applicable fau
 - result.py is the entry point. campaign.py and learning.py choose the tests, ledger.py tracks them, and tester.py runs one.
 - states.py, masks.py and reference.py normalize and learn the expected states.
 - oracles.py finds what went wrong in a test, and groups.py reports the failures with the same effect as one *group*.
+- effects.py gives findings the ids that a plan accepts, and gaps.py lists what rules out `holds`.
 - scaffold/ writes a first plan, for `kubeproof init`.
 - health.py and evidence.py doubt that the operator works at all, and churn.py finds its needless writes.
 """
