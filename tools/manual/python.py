@@ -42,7 +42,7 @@ SECTIONS: dict[str, dict[str, str | None]] = {
 """The modules of each table of the page, and their public names. None stands for `__all__`."""
 
 METHODS = {
-    "kubeproof": {"Outcome": "require"},
+    "kubeproof": {"Outcome": "require", "Outcomes": "require"},
     "kubeproof.conformance.serve.background": {"Cluster": "environment"},
     "kubeproof.spec": language.METHODS,
     "kubeproof.impl.scheduler.framework": {
