@@ -115,10 +115,17 @@ def _add_stand_ins(expansion: Expansion, owner: Ref, manifest: Manifest, descrip
     known = [stand_in.manifest.value for stand_in in expansion.stand_ins if stand_in.owner == owner]
     if manifest.value in known:
         return
-    gaps = [gap for description in descriptions for gap in description.unknown if is_true(gap.when, manifest.value)]
-    expansion.left_out += [LeftOut(owner, manifest.origin, gap.reason, tuple(gap.events)) for gap in gaps]
+    limitations = [
+        limitation
+        for description in descriptions
+        for limitation in description.unknown
+        if is_true(limitation.when, manifest.value)
+    ]
+    expansion.left_out += [
+        LeftOut(owner, manifest.origin, limitation.reason, tuple(limitation.events)) for limitation in limitations
+    ]
     applicable = [description for description in descriptions if is_true(description.when, manifest.value)]
-    if not applicable and all(gap.events for gap in gaps):
+    if not applicable and all(limitation.events for limitation in limitations):
         expansion.left_out.append(LeftOut(owner, manifest.origin, "no description of its kind applies to it"))
     for description in applicable:
         found = _build(owner, manifest, description)

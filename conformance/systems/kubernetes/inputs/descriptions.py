@@ -1,8 +1,8 @@
 """The schema of `kinds.toml`, which teaches `kubeproof manifests` about custom resources.
 
 A `Description` says that objects of a custom kind behave like a built-in one, for example an Argo Rollout like a Deployment,
-and how to fill that object's spec from their fields. A `Gap` names a feature for which the likeness fails, so that the verdict
-becomes `unknown`. Users can add descriptions in their configuration, and `custom` applies them.
+and how to fill that object's spec from their fields. A `Limitation` names a feature for which the likeness fails, so that the
+verdict becomes `unknown`. Users can add descriptions in their configuration, and `custom` applies them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ GroupKind = Annotated[
 Event = Literal["install", "rollout", "drain", "upgrade", "node_loss", "zone_loss", "scale", "failover"]
 
 
-class Gap(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+class Limitation(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """Something that a description cannot express. `when` it is true, the `events` are unknown; by default all are."""
 
     reason: str
@@ -41,7 +41,7 @@ class Description(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     spec: dict[str, Any]
     name: str = "metadata.name"
     when: str = "true"
-    unknown: list[Gap] = []
+    unknown: list[Limitation] = []
     fixes: dict[str, str] = {}
 
 

@@ -13,5 +13,5 @@ or a drain that never finishes.
 4. `incidents/` turns the `outcomes` into explanations and suggested fixes.
 
 Before the search, `review` finds what pods will lack (`changing`, `resolving`, `ordering`), and accounts for all `fields/`.
-`wiring` and `traffic` check what needs no search. `gaps`, `left_out` and `caveats` report what the search does not cover.
+`wiring` and `traffic` check what needs no search. `risks`, `left_out` and `caveats` report what the search does not cover.
 """

@@ -1,6 +1,6 @@
 """Turns the files given to `kubeproof manifests` into a complete, validated set of objects to explore.
 
-Manifests rarely describe a whole cluster. `read_inputs` drives the modules of `inputs/` to fill the gaps: it decodes the
+Manifests rarely describe a whole cluster. `read_inputs` drives the modules of `inputs/` to fill the risks: it decodes the
 objects, replaces known custom resources by built-in stand-ins, adds the objects that they refer to but lack, and generates
 nodes if there are none. With `--from` it does the same for the deployed version, and compares the two (`changing`).
 
@@ -40,11 +40,11 @@ from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     require_updates,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, explain, find_unaccepted
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.manifests.review import review
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -87,9 +87,9 @@ class Inputs:
     left_out: tuple[LeftOut, ...] = ()
     notes: tuple[str, ...] = ()
     deployer: Deployer | None = None
-    gaps: tuple[Gap, ...] = ()
+    risks: tuple[Risk, ...] = ()
     inherited: Collection[Hashable] = ()
-    """The keys of the gaps, and the owners that are left out, which the deployed version has equally."""
+    """The keys of the risks, and the owners that are left out, which the deployed version has equally."""
     has_invented_nodes: bool = False
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
@@ -202,7 +202,7 @@ def read_inputs(
         tuple(admission.strip_addresses(found.value) for found in (*shared, *old)) if deployed else None,
         {found.ref: found.origin for found in (*old, *new) if found.origin},
         (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new]), *_note_empty_selectors(objects)),
-        (*_list_omitted(decoder), *map(describe, left_out), *map(str, current.gaps)),
+        (*_list_omitted(decoder), *map(describe, left_out), *map(str, current.risks)),
         tuple(accepted),
         change=current.change,
         former_change=former.change,
@@ -210,8 +210,8 @@ def read_inputs(
         left_out=tuple(left_out),
         notes=tuple(note_server_side_apply(*versions)),
         deployer=deployer,
-        gaps=current.gaps,
-        inherited={*[gap.key for gap in former.gaps], *unchanged},
+        risks=current.risks,
+        inherited={*[risk.key for risk in former.risks], *unchanged},
         has_invented_nodes=not has_nodes,
     )
 

@@ -4,8 +4,8 @@ Secrets come from operators, and accounts from other repositories, so such a nam
 
     a change turns a name that resolved into one that does not          missing: a violation
     the input has the ConfigMap or Secret, with other keys              missing: a violation
-    a change adds the name, or an unused object has a similar one       a gap: `unknown`
-    it is named after its workload, and usually comes with that         a gap: `unknown`
+    a change adds the name, or an unused object has a similar one       a risk: `unknown`
+    it is named after its workload, and usually comes with that         a risk: `unknown`
     none of these                                                       an assumption
 
 `changing` covers the objects that a change removes, and `ordering` those that come too late.
@@ -25,8 +25,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, 
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import EXTERNAL
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, exists_everywhere, may_have, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_claims, is_pruned
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import AUTOSCALERS_ACTIVE, SCALABLE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -43,7 +43,7 @@ class Resolution:
     """What has become of the names that lead out of the input."""
 
     missing: list[Missing] = field(default_factory=list)
-    gaps: list[Gap] = field(default_factory=list)
+    risks: list[Risk] = field(default_factory=list)
     assumed: list[Ref] = field(default_factory=list)
     """The accounts, ConfigMaps and Secrets that are taken to exist. `inputs/environment.py` names the classes and claims."""
 
@@ -76,14 +76,14 @@ def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref,
                     advice = f"correct the name, or add {target}. {DECLARE}"
                     resolution.missing.append(Missing(Reference(target), message, user=user, advice=advice))
                 else:
-                    resolution.gaps.append(_make_gap(found, target, "the change starts to use it, and neither version has it"))
+                    resolution.risks.append(_make_risk(found, target, "the change starts to use it, and neither version has it"))
             elif is_first and target not in proven and (similar := _find_similar(found, target, unused)):
                 where = f" in the namespace {similar.namespace}" if similar.namespace != target.namespace else ""
-                resolution.gaps.append(_make_gap(found, target, f"the input has only the unused {similar}{where}"))
+                resolution.risks.append(_make_risk(found, target, f"the input has only the unused {similar}{where}"))
             elif not old and target.kind in SHIPPED and are_similar(target.name, user.name):
-                resolution.gaps.append(_make_gap(found, target, "it is named after the workload, but the input lacks it"))
+                resolution.risks.append(_make_risk(found, target, "it is named after the workload, but the input lacks it"))
             elif not old and target.name == user.name and _has_template(found, target.kind):
-                resolution.gaps.append(_make_gap(found, target, "the chart can make one, but does not with these values"))
+                resolution.risks.append(_make_risk(found, target, "the chart can make one, but does not with these values"))
             elif target.kind in (*SOURCES, "ServiceAccount") and target not in resolution.assumed:
                 resolution.assumed.append(target)
     return resolution
@@ -164,12 +164,14 @@ def have_same_ending(one: str, other: str) -> bool:
     return one.rpartition("-")[2] == other.rpartition("-")[2]
 
 
-def _make_gap(user: Found, target: Ref, evidence: str) -> Gap:
+def _make_risk(user: Found, target: Ref, evidence: str) -> Risk:
     location = locate(user.origin, "spec", *next(_find_paths(user.value["spec"], target.name), ()))
-    gap = Gap(user.ref, location, f"{target} may not exist: {evidence}", (user.ref, target), target=target, accepted_as=EXTERNAL)
+    risk = Risk(
+        user.ref, location, f"{target} may not exist: {evidence}", (user.ref, target), target=target, accepted_as=EXTERNAL
+    )
     if user.kind.name == AUTOSCALER:
-        return gap._replace(properties=(AUTOSCALERS_ACTIVE,), events=("install", "rollout", "scale"))
-    return gap
+        return risk._replace(properties=(AUTOSCALERS_ACTIVE,), events=("install", "rollout", "scale"))
+    return risk
 
 
 def _find_paths(value: object, name: str) -> Iterator[tuple[Key, ...]]:

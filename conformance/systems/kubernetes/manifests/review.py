@@ -13,25 +13,25 @@ from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.changing import derive_change, describe_change
-from kubeproof.conformance.systems.kubernetes.manifests.fields.accounting import find_gaps
+from kubeproof.conformance.systems.kubernetes.manifests.fields.accounting import find_risks
 from kubeproof.conformance.systems.kubernetes.manifests.fields.gateways import find_unserved_routes
 from kubeproof.conformance.systems.kubernetes.manifests.fields.names import find_near_misses
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import find_rejections
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import find_dead_ends
 from kubeproof.conformance.systems.kubernetes.manifests.fields.withdrawals import find_withdrawals
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.manifests.ordering import Ordering
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import resolve
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 
 class Review(NamedTuple):
-    """The side effects of applying a version, its gaps, and what is assumed of it."""
+    """The side effects of applying a version, its risks, and what is assumed of it."""
 
     change: Change
-    gaps: tuple[Gap, ...]
+    risks: tuple[Risk, ...]
     assumptions: tuple[str, ...]
 
 
@@ -57,10 +57,12 @@ def review(
         assumptions += describe_change(replace(change, missing=tuple(filter(missing.__contains__, change.missing))), old, new)
     if resolution.assumed:
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
-    gaps = [*resolution.gaps, *find_rejections(new, deployer, decoder), *find_gaps(new, deployer)]
-    gaps += [*find_dead_ends(new, is_external), *find_unserved_routes(new), *find_near_misses(new)]
+    risks = [*resolution.risks, *find_rejections(new, deployer, decoder), *find_risks(new, deployer)]
+    risks += [*find_dead_ends(new, is_external), *find_unserved_routes(new), *find_near_misses(new)]
     if old and old is not new:
-        gaps += find_withdrawals(old, new)
+        risks += find_withdrawals(old, new)
     return Review(
-        replace(change, missing=tuple(missing)), tuple({(gap.ref, gap.text): gap for gap in gaps}.values()), tuple(assumptions)
+        replace(change, missing=tuple(missing)),
+        tuple({(risk.ref, risk.text): risk for risk in risks}.values()),
+        tuple(assumptions),
     )

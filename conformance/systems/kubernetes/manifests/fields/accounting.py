@@ -1,4 +1,4 @@
-"""Walks the objects of a version along their schema, and returns a gap for each use that `table` calls unmodelled."""
+"""Walks the objects of a version along their schema, and returns a risk for each use that `table` calls unmodelled."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotatio
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Row, Unmodelled, Use
 from kubeproof.conformance.systems.kubernetes.manifests.fields.table import ANNOTATIONS, DEPLOYER_DOMAINS, FIELDS, KINDS, STATUS
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.schema import Type, type_of
@@ -24,7 +24,7 @@ UNCLASSIFIED = Unmodelled("kubeproof does not know it")
 Rows = tuple[Row, ...]
 
 
-def find_gaps(version: AppVersion, deployer: Deployer) -> Iterator[Gap]:
+def find_risks(version: AppVersion, deployer: Deployer) -> Iterator[Risk]:
     """Yield the unmodelled uses of fields and annotations. The template of a controller stands for what it has created."""
     for found in version.objects:
         type_ = type_of(found.kind.api_version, found.kind.name)
@@ -74,7 +74,7 @@ def _walk(value: Any, type_: Type, keys: tuple[Key, ...]) -> Iterator[tuple[tupl
             yield from _walk(child, field.type, (*keys, name))
 
 
-def _check(use: Use, rows: Iterable[Row], origin: Origin, *, is_saved: bool) -> Iterator[Gap]:
+def _check(use: Use, rows: Iterable[Row], origin: Origin, *, is_saved: bool) -> Iterator[Risk]:
     for row in rows:
         if not isinstance(row, Unmodelled) or (is_saved and not row.in_dumps):
             continue
@@ -84,9 +84,9 @@ def _check(use: Use, rows: Iterable[Row], origin: Origin, *, is_saved: bool) -> 
         reason = row.reason
         if isinstance(evidence, Ref):
             reason += f" ({format_object_name(evidence.kind, evidence.name, evidence.namespace)})"
-        # A gap stays the same if elements are added to a list, or if other fields within its own change.
+        # A risk stays the same if elements are added to a list, or if other fields within its own change.
         names = tuple([key for key in use.keys if isinstance(key, str)])
         key = use.ref, names, reason, None if isinstance(use.value, dict | list) else use.value
         path = format_field_path(use.keys).replace("].name", "]")  # The name of a container or a mount stands for all of it.
         text = f"{path} is not modelled: {reason}"
-        yield Gap(use.ref, locate(origin, *use.keys), text, key, row.properties, row.events)
+        yield Risk(use.ref, locate(origin, *use.keys), text, key, row.properties, row.events)

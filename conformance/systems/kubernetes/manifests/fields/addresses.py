@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterator
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, read_settings, unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 ADVERTISED = re.compile(r'(?i)(?:advertised_host|announce)[\w-]{0,20}(?:", "value": "|[= ])\S*')
@@ -94,8 +94,8 @@ def bypasses_cluster_dns(use: Use) -> object:
     return None
 
 
-def find_withdrawn(old: AppVersion, new: AppVersion, ref: Ref, pruned: Collection[Ref]) -> Iterator[Gap]:
-    """Yield a gap if a workload addresses a Service that the change removes, or an unknown one instead of a known one."""
+def find_withdrawn(old: AppVersion, new: AppVersion, ref: Ref, pruned: Collection[Ref]) -> Iterator[Risk]:
+    """Yield a risk if a workload addresses a Service that the change removes, or an unknown one instead of a known one."""
     before, after = [
         {service for service, _ in _find_addresses(version, ref.namespace, version.get_pod(ref))} for version in (old, new)
     ]

@@ -1,7 +1,7 @@
 """Finds the routes that a gateway or a mesh of the input would not serve, although their Services exist.
 
 The rules are those of the Gateway API's conditions Accepted and ResolvedRefs, and of Istio's subsets. Their controllers are not
-run, so a route that breaks one is a gap.
+run, so a route that breaks one is a risk.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import list_backends
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_gap
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 
@@ -29,8 +29,8 @@ PROTOCOLS = {
 """The listeners to which each kind of route can attach."""
 
 
-def find_unserved_routes(version: AppVersion) -> Iterator[Gap]:
-    """Yield a gap for each route that no listener accepts, each reference without its grant, and each subset without pods."""
+def find_unserved_routes(version: AppVersion) -> Iterator[Risk]:
+    """Yield a risk for each route that no listener accepts, each reference without its grant, and each subset without pods."""
     for ref, manifest in version.unread.items():
         if "uid" in manifest.metadata:
             continue
@@ -41,7 +41,7 @@ def find_unserved_routes(version: AppVersion) -> Iterator[Gap]:
             yield from _check_subsets(version, ref, manifest)
 
 
-def _check_parents(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[Gap]:
+def _check_parents(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[Risk]:
     for index, parent in enumerate(list_mappings(route.value, "spec", "parentRefs")):
         target = _resolve(parent, "Gateway", ref)
         if ref.kind not in PROTOCOLS or target not in version.unread:
@@ -52,7 +52,7 @@ def _check_parents(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[G
                 problems.append(_explain_refusal(version, ref, route, target, listener))
         if all(problems):
             text = f"no listener of {target} {problems[0] if problems else 'has its sectionName and port'}"
-            yield make_gap(ref, locate(route.origin, "spec", "parentRefs", index), text)
+            yield make_risk(ref, locate(route.origin, "spec", "parentRefs", index), text)
 
 
 def _resolve(reference: Json, default_kind: str, user: Ref) -> Ref:
@@ -87,7 +87,7 @@ def _allows_namespace(version: AppVersion, allowed: Json, gateway: Ref, namespac
         return False
 
 
-def _check_grants(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator[Gap]:
+def _check_grants(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
     """Check the references to other namespaces. A grant is expected to come with its target, so the input must have that."""
     for keys, value in walk(manifest.value):
         if len(keys) < 2 or keys[-2] not in ("backendRefs", "certificateRefs"):
@@ -95,7 +95,7 @@ def _check_grants(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator
         target = _resolve(get_mapping(value), "Service" if keys[-2] == "backendRefs" else "Secret", ref)
         if target.namespace != ref.namespace and target in version.providers and not _is_granted(version, ref, target):
             text = f"no ReferenceGrant lets it use {target} of the namespace {target.namespace}"
-            yield make_gap(ref, locate(manifest.origin, *keys), text)
+            yield make_risk(ref, locate(manifest.origin, *keys), text)
 
 
 def _is_granted(version: AppVersion, user: Ref, target: Ref) -> bool:
@@ -109,7 +109,7 @@ def _is_granted(version: AppVersion, user: Ref, target: Ref) -> bool:
     return False
 
 
-def _check_subsets(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[Gap]:
+def _check_subsets(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[Risk]:
     values = dict(walk(route.value))
     for keys, service, _ in list_backends(ref, route):
         name = values.get((*keys, "subset"))
@@ -120,7 +120,7 @@ def _check_subsets(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[G
         if not any(selector.items() <= labels.items() for selector in selectors for labels in pods):
             problem = "selects no pod" if selectors else "no DestinationRule defines"
             text = f"it sends requests to the subset {name} of {service}, which {problem}"
-            yield make_gap(ref, locate(route.origin, *keys), text)
+            yield make_risk(ref, locate(route.origin, *keys), text)
 
 
 def _list_subsets(version: AppVersion, service: Ref) -> Iterator[Json]:

@@ -14,8 +14,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_gap
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar, have_same_ending
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 KINDS_BY_FIELD: dict[tuple[str, ...], str] = {
@@ -35,8 +35,8 @@ KINDS_BY_FIELD: dict[tuple[str, ...], str] = {
 """What a field names by default, by the last two names of its path."""
 
 
-def find_near_misses(version: AppVersion) -> Iterator[Gap]:
-    """Yield a gap for each such name, and for each certificate that is issued for the wrong Service."""
+def find_near_misses(version: AppVersion) -> Iterator[Risk]:
+    """Yield a risk for each such name, and for each certificate that is issued for the wrong Service."""
     uses = [(ref, manifest, keys, target) for ref, manifest in version.given for keys, target in _list_names(ref, manifest)]
     named = {target for *_, target in uses}
     unused = [ref for ref in version.providers if ref not in named and Reference(ref) not in version.users]
@@ -45,7 +45,7 @@ def find_near_misses(version: AppVersion) -> Iterator[Gap]:
             continue
         if meant := next((other for other in unused if _may_be_meant(target, other)), None):
             text = f"it names {target}, and the input has only {meant} in the namespace {meant.namespace}"
-            yield make_gap(ref, locate(manifest.origin, *keys), text)
+            yield make_risk(ref, locate(manifest.origin, *keys), text)
 
 
 def _is_same(target: Ref, other: Ref) -> bool:

@@ -17,8 +17,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import ACCESS, AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import BACKENDS, ROUTING
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
@@ -45,8 +45,8 @@ Leaves = dict[tuple[tuple[str, ...], str], tuple[Key, ...]]
 """The path of each value, by the names in that path and the value. So the order of a list does not matter."""
 
 
-def find_withdrawn(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) -> Iterator[Gap]:
-    """Yield a gap for each object that loses a value, forbids more, or is removed while its workloads stay."""
+def find_withdrawn(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) -> Iterator[Risk]:
+    """Yield a risk for each object that loses a value, forbids more, or is removed while its workloads stay."""
     former = dict(old.given)
     staying = [found.ref for found in new.objects if find_pod_template(found.value) and found.ref in old.by_ref]
     for ref, manifest in dict(new.given).items():
@@ -88,7 +88,7 @@ def _find_bereft(old: AppVersion, new: AppVersion, ref: Ref, manifest: Manifest)
     return next((workload for workload in new.pod_labels if is_global or workload.namespace == ref.namespace), None)
 
 
-def _compare(ref: Ref, old: Manifest, new: Manifest) -> Iterator[Gap]:
+def _compare(ref: Ref, old: Manifest, new: Manifest) -> Iterator[Risk]:
     before = _read_leaves(old)
     after = _read_leaves(new)
     gained = {names: keys for (names, text), keys in after.items() if (names, text) not in before}

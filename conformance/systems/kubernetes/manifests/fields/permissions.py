@@ -14,8 +14,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVe
 from kubeproof.conformance.systems.kubernetes.manifests.fields.addresses import is_misnamed
 from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import list_words
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.authorization.rules import uncovered
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -161,8 +161,8 @@ def _may_do(use: Use, alias: str, verbs: Collection[str], *, in_scope: bool = Tr
     return not all(_find_role(use.version, binding) for binding in bindings)
 
 
-def find_withdrawn(old: AppVersion, new: AppVersion, ref: Ref) -> Iterator[Gap]:
-    """Yield a gap if a workload loses its token, an account from elsewhere, a role or a permission."""
+def find_withdrawn(old: AppVersion, new: AppVersion, ref: Ref) -> Iterator[Risk]:
+    """Yield a risk if a workload loses its token, an account from elsewhere, a role or a permission."""
     location = locate(new.by_ref[ref].origin)
     account = _get_account(old, ref)
     if account != _get_account(new, ref) and account.name != "default" and account not in old.providers:

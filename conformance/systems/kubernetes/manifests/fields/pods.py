@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import (
     read_settings,
     unmodelled,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import READINESS
+from kubeproof.conformance.systems.kubernetes.manifests.risks import READINESS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.quantities import parse
 

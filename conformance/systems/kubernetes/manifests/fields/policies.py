@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.addresses import 
 from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import resolve_port
 from kubeproof.conformance.systems.kubernetes.manifests.fields.permissions import list_bindings
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, list_ports, read_settings, unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_withdrawal
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.controllers.services import target_port
@@ -114,8 +114,8 @@ def _list_isolating(version: AppVersion, direction: str, workload: Found) -> lis
     return [policy for policy in selecting if direction.title() in policy.value["spec"]["policyTypes"]]
 
 
-def find_withdrawn(old: AppVersion, new: AppVersion, ref: Ref) -> Iterator[Gap]:
-    """Yield a gap for each direction in which a workload loses a peer or a port."""
+def find_withdrawn(old: AppVersion, new: AppVersion, ref: Ref) -> Iterator[Risk]:
+    """Yield a risk for each direction in which a workload loses a peer or a port."""
     for direction in ("ingress", "egress"):
         before = _list_isolating(old, direction, old.by_ref[ref])
         after = _list_isolating(new, direction, new.by_ref[ref])

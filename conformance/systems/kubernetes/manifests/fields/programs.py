@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import
 )
 from kubeproof.conformance.systems.kubernetes.manifests.fields.pods import TLS_PORTS
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, read_settings, unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import READINESS
+from kubeproof.conformance.systems.kubernetes.manifests.risks import READINESS
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.quantities import parse
 

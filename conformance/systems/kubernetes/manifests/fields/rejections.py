@@ -1,6 +1,6 @@
 """Finds the objects that the search does not read, but that cannot be applied as they are written.
 
-These are gaps, and not invalid input: without `--release` the cluster may be an old one, and a tool may yet fill in placeholders.
+These are risks, and not invalid input: without `--release` the cluster may be an old one, and a tool may yet fill in placeholders.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_gap
 from kubeproof.conformance.systems.kubernetes.manifests.releases import require_valid
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema import repeated_keys
@@ -29,8 +29,8 @@ REPEATED = re.compile(r'"(?:env|envFrom|args|volumes|volumeMounts|ports|containe
 PLACEHOLDER = re.compile(r"\$\{|<[\w:/#-]+>|ENC\[|ref\+")
 
 
-def find_rejections(version: AppVersion, deployer: Deployer, decoder: Decoder) -> Iterator[Gap]:
-    """Yield a gap for each object that the API server or the deployer refuses. The `decoder` has the user's options."""
+def find_rejections(version: AppVersion, deployer: Deployer, decoder: Decoder) -> Iterator[Risk]:
+    """Yield a risk for each object that the API server or the deployer refuses. The `decoder` has the user's options."""
     server = admission.start_server(decoder.release)
     decoder = Decoder(is_strict=decoder.is_strict, release=decoder.release)
     late_kinds = [*_list_templated_kinds(version)] if deployer.tool == "helm" else []
@@ -38,16 +38,18 @@ def find_rejections(version: AppVersion, deployer: Deployer, decoder: Decoder) -
         if "uid" in manifest.metadata or not is_applied(manifest.value, deployer) or _may_be_fallback(manifest):
             continue
         if problem := _explain(version, deployer, ref, manifest):
-            yield make_gap(ref, locate(manifest.origin), problem)
+            yield make_risk(ref, locate(manifest.origin), problem)
         elif ref.kind in late_kinds and not is_hook(manifest.value, deployer):
-            gap = make_gap(ref, locate(manifest.origin), "Helm cannot install it together with a template that defines its kind")
-            yield gap._replace(events=("install",))
+            risk = make_risk(
+                ref, locate(manifest.origin), "Helm cannot install it together with a template that defines its kind"
+            )
+            yield risk._replace(events=("install",))
         elif ref in version.unread:
             try:
                 _validate(server, decoder, ref, manifest)
             except InvalidInput as error:
                 file, line, problem = error.args
-                yield make_gap(ref, f"{file}:{line}", f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}")
+                yield make_risk(ref, f"{file}:{line}", f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}")
 
 
 def _explain(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> str:

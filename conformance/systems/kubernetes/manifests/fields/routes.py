@@ -1,6 +1,6 @@
 """Follows the objects that send requests to a Service: Ingresses, the routes of gateways and meshes, webhooks and monitors.
 
-They have many schemas, but name their Service in few ways. It may come from elsewhere, so a name that leads nowhere is a gap.
+They have many schemas, but name their Service in few ways. It may come from elsewhere, so a name that leads nowhere is a risk.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_gap
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 ROUTING = re.compile(
@@ -33,8 +33,8 @@ class Backend(NamedTuple):
     port: object
 
 
-def find_dead_ends(version: AppVersion, is_external: Callable[[Ref, Ref], bool]) -> Iterator[Gap]:
-    """Yield a gap for each Service or port that an object names, and that the input should have but lacks."""
+def find_dead_ends(version: AppVersion, is_external: Callable[[Ref, Ref], bool]) -> Iterator[Risk]:
+    """Yield a risk for each Service or port that an object names, and that the input should have but lacks."""
     for ref, manifest in version.unread.items():
         if "uid" in manifest.metadata:
             continue
@@ -43,9 +43,9 @@ def find_dead_ends(version: AppVersion, is_external: Callable[[Ref, Ref], bool])
                 if backend.service not in version.by_ref and is_external(backend.service, ref):
                     continue
                 if problem := _explain_backend(version, backend):
-                    yield make_gap(ref, locate(manifest.origin, *backend.keys), problem)
+                    yield make_risk(ref, locate(manifest.origin, *backend.keys), problem)
         elif ref.kind == "ServiceMonitor" and (problem := _explain_monitor(version, ref, manifest)):
-            yield make_gap(ref, locate(manifest.origin, "spec"), problem)
+            yield make_risk(ref, locate(manifest.origin, "spec"), problem)
 
 
 def list_backends(ref: Ref, manifest: Manifest) -> Iterator[Backend]:

@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, find_references
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import resolve_container
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import START
+from kubeproof.conformance.systems.kubernetes.manifests.risks import START
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 
@@ -66,7 +66,7 @@ class Irrelevant:
 class Assumed:
     """Its effect depends on programs, clients or nodes. Every result states the assumption that these work.
 
-    The deployed version supports that only for its own value. So each change is a gap, unless a `Withdrawing` row decides.
+    The deployed version supports that only for its own value. So each change is a risk, unless a `Withdrawing` row decides.
     """
 
     reason: str

@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import GE
 from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import list_words, read_repository
 from kubeproof.conformance.systems.kubernetes.manifests.fields.pods import is_undeclared
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, list_ports, unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import READINESS
+from kubeproof.conformance.systems.kubernetes.manifests.risks import READINESS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.controllers.services import target_port
 

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields import (
     storage,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Assumed, Irrelevant, Modelled, Row, Unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import READINESS
+from kubeproof.conformance.systems.kubernetes.manifests.risks import READINESS
 
 MODELLED = Modelled()
 

@@ -27,15 +27,15 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.containers import
 from kubeproof.conformance.systems.kubernetes.manifests.fields.edits import ANY_CHANGE
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Assumed, Edit, Modelled, Withdrawing, list_containers
 from kubeproof.conformance.systems.kubernetes.manifests.fields.table import KINDS
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import Gap, locate, make_withdrawal
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.schema import Type, type_of
 
 Keys = tuple[Key, ...]
 
 
-def find_withdrawals(old: AppVersion, new: AppVersion) -> Iterator[Gap]:
-    """Yield a gap for each thing that the deployed version provides, and the new one does not."""
+def find_withdrawals(old: AppVersion, new: AppVersion) -> Iterator[Risk]:
+    """Yield a risk for each thing that the deployed version provides, and the new one does not."""
     pruned = find_pruned(old, new)
     kept = {ref: manifest for ref, manifest in old.unread.items() if ref not in pruned}
     applied = replace(new, unread={**kept, **new.unread})

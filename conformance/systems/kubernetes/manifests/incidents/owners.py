@@ -135,7 +135,7 @@ def _require_no_other_effect(stand_in: StandIn, after: Json) -> None:
     for sibling in stand_in.siblings:
         if is_true(sibling.when, before) != is_true(sibling.when, after):
             raise Inexpressible
-        if any(is_true(gap.when, after) and not is_true(gap.when, before) for gap in sibling.unknown):
+        if any(is_true(limitation.when, after) and not is_true(limitation.when, before) for limitation in sibling.unknown):
             raise Inexpressible
         if (
             sibling is not stand_in.description

@@ -29,7 +29,6 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.gaps import weaken
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import REASON, find_inherited
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
@@ -45,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.risks import weaken
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -112,12 +112,14 @@ def check_manifests(
 
 
 def _restrict(outcome: Outcome, inputs: Inputs, *, only_new: bool) -> Outcome:
-    """Return an outcome that claims nothing about omitted owners and gaps, unless they are accepted or, if asked, inherited."""
+    """Return an outcome that claims nothing about omitted owners and risks, unless they are accepted or, if asked, inherited."""
     inherited = inputs.inherited if only_new else ()
     excused = [Acceptance(LEFT_OUT, REASON, None, *owner.ref) for owner in inputs.left_out if owner.ref in inherited]
-    gaps = [gap for gap in inputs.gaps if gap.key not in inherited]
-    gaps = [gap for gap in gaps if gap.target or not inputs.find_acceptance_reason(gap.accepted_as, outcome.event, [gap.ref])]
-    return weaken(restrict(outcome, inputs.left_out, inputs.stand_ins, (*inputs.accepted, *excused)), gaps)
+    risks = [risk for risk in inputs.risks if risk.key not in inherited]
+    risks = [
+        risk for risk in risks if risk.target or not inputs.find_acceptance_reason(risk.accepted_as, outcome.event, [risk.ref])
+    ]
+    return weaken(restrict(outcome, inputs.left_out, inputs.stand_ins, (*inputs.accepted, *excused)), risks)
 
 
 @dataclass(frozen=True, slots=True)

@@ -300,18 +300,18 @@ CONDITIONS = {row: None for rows in (*table.FIELDS.values(), table.ANNOTATIONS) 
 @pytest.mark.parametrize("row", CONDITIONS, ids=lambda row: row.when.__name__)
 def test_each_condition_tells_a_doubtful_use_from_a_harmless_one(row):
     doubtful, harmless, build = CASES[row]
-    [gap] = read_versions(build(doubtful)).gaps
-    assert row.reason in gap.text
-    assert not read_versions(build(harmless)).gaps
+    [risk] = read_versions(build(doubtful)).risks
+    assert row.reason in risk.text
+    assert not read_versions(build(harmless)).risks
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("selector", [7, {"matchExpressions": [{"key": "a", "operator": "Is"}]}, {"matchExpressions": [None]}])
 def test_a_malformed_policy_is_no_internal_error(selector):
     empty = plain("NetworkPolicy", "networking.k8s.io/v1", "empty")
-    rejection, gap = read_versions([SERVER, service(), policy(podSelector=selector), empty]).gaps
+    rejection, risk = read_versions([SERVER, service(), policy(podSelector=selector), empty]).risks
     assert "cannot be applied" in rejection.text
-    assert gap.text.endswith("(NetworkPolicy empty)")
+    assert risk.text.endswith("(NetworkPolicy empty)")
 
 
 def route(name="web", path="/"):
@@ -344,17 +344,17 @@ OTHER_KINDS = {
 @pytest.mark.parametrize("text", OTHER_KINDS)
 def test_objects_that_the_search_does_not_read_must_apply_and_resolve(text):
     doubtful, harmless, build = OTHER_KINDS[text]
-    [gap] = read_versions([SERVER, service(), *build(doubtful)]).gaps
-    assert text in gap.text
-    assert "hunter" not in gap.text
-    assert not read_versions([SERVER, service(), *build(harmless)]).gaps
+    [risk] = read_versions([SERVER, service(), *build(doubtful)]).risks
+    assert text in risk.text
+    assert "hunter" not in risk.text
+    assert not read_versions([SERVER, service(), *build(harmless)]).risks
 
 
 @pytest.mark.long
 def test_unknown_fields_of_other_kinds_can_be_ignored():
     objects = [SERVER, SETTINGS | {"date": {}}]
-    assert read_versions(objects).gaps
-    assert not read_versions(objects, is_strict=False).gaps
+    assert read_versions(objects).risks
+    assert not read_versions(objects, is_strict=False).risks
 
 
 @pytest.mark.long
@@ -368,33 +368,33 @@ def test_a_chart_may_fall_back_to_an_old_version_but_not_repeat_a_list_or_define
     ]
     text = "".join(f"---\n# Source: shop/{folder}/all.yaml\n{yaml.safe_dump(value)}" for value in objects)
     inputs = read_inputs([Printed("shop.yaml", text.replace("command:", "args:").encode())], Limits())
-    assert [gap.ref.kind for gap in inputs.gaps] == kinds
+    assert [risk.ref.kind for risk in inputs.risks] == kinds
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(("user", "mode", "runs"), [(0, 0o644, False), (0, 0o744, True), (1, 0o744, False), (1, 0o755, True)])
 def test_a_script_must_be_executable_for_the_user_of_its_container(user, mode, runs):
     main = {"command": ["sh", "-c", "/data/mode a"], "securityContext": {"runAsUser": user}}
-    gaps = read_versions([SETTINGS, mount({"configMap": {"name": "settings", "defaultMode": mode}}, main=main)]).gaps
-    assert bool(gaps) != runs
+    risks = read_versions([SETTINGS, mount({"configMap": {"name": "settings", "defaultMode": mode}}, main=main)]).risks
+    assert bool(risks) != runs
 
 
 def test_a_variable_of_flux_is_unset_without_a_value_a_default_or_an_escape():
     assert list_unset("${a} ${b} $${c} ${d:=1} $e", ["a"]) == ("b",)
 
 
-@pytest.mark.parametrize(("script", "gaps"), [("cp a b; chown 7:7 b", 0), ("chown 7:7 b", 1), ("cp a b/; chown -R 7 b", 1)])
-def test_a_user_may_chown_only_the_files_that_it_has_created(script, gaps):
-    assert len(read_versions([task({}, command=["sh", "-c", script], securityContext={"runAsUser": 7})]).gaps) == gaps
+@pytest.mark.parametrize(("script", "risks"), [("cp a b; chown 7:7 b", 0), ("chown 7:7 b", 1), ("cp a b/; chown -R 7 b", 1)])
+def test_a_user_may_chown_only_the_files_that_it_has_created(script, risks):
+    assert len(read_versions([task({}, command=["sh", "-c", script], securityContext={"runAsUser": 7})]).risks) == risks
 
 
-@pytest.mark.parametrize(("path", "gaps"), [("/var/log", 1), ("/var/log/nginx", 0)])
-def test_a_volume_must_not_hide_the_folder_of_the_logs(path, gaps):
+@pytest.mark.parametrize(("path", "risks"), [("/var/log", 1), ("/var/log/nginx", 0)])
+def test_a_volume_must_not_hide_the_folder_of_the_logs(path, risks):
     server = mount({"emptyDir": {}}, mountPath=path)
     server["spec"]["template"]["spec"]["containers"][0]["image"] = "nginx:1"
-    assert len(read_versions([server]).gaps) == gaps
+    assert len(read_versions([server]).risks) == risks
 
 
-@pytest.mark.parametrize(("settings", "gaps"), [({}, 0), ({"URL": "https://example.com"}, 1)])
-def test_a_pod_that_calls_nothing_needs_no_dns(settings, gaps):
-    assert len(read_versions([web(env=variables(**settings)), policy(policyTypes=["Egress"])]).gaps) == gaps
+@pytest.mark.parametrize(("settings", "risks"), [({}, 0), ({"URL": "https://example.com"}, 1)])
+def test_a_pod_that_calls_nothing_needs_no_dns(settings, risks):
+    assert len(read_versions([web(env=variables(**settings)), policy(policyTypes=["Egress"])]).risks) == risks

@@ -38,7 +38,7 @@ def test_the_evidence_decides_what_a_name_outside_the_input_means(kind):
     assert f"{kind} data2 may not exist" in decide([bad], [web()], only_new=True).message
     assert decide([provided, bad]).verdict == "unknown"
     for inputs in (read_versions([bad]), read_versions([bad], [bad])):
-        assert (inputs.gaps, inputs.change.missing) == ((), ())
+        assert (inputs.risks, inputs.change.missing) == ((), ())
         assert f"{kind} data2" in " ".join(inputs.assumptions)
 
 
@@ -135,9 +135,9 @@ def test_the_secret_of_an_additional_workload_is_assumed_but_not_that_of_a_repla
     other = b.workload("other", 1)
     user = NAMED["Secret"]("token")
     synced = plain("SecretProviderClass", "secrets-store.csi.x-k8s.io/v1", spec={"secretObjects": [{"secretName": "token"}]})
-    assert not read_versions([other, user], [other]).gaps
-    assert read_versions([user], [other]).gaps
-    assert not read_versions([user, synced], [other]).gaps
+    assert not read_versions([other, user], [other]).risks
+    assert read_versions([user], [other]).risks
+    assert not read_versions([user, synced], [other]).risks
 
 
 @pytest.mark.long

@@ -1,6 +1,6 @@
 """Makes the properties `unknown` that depend on something which the search of `kubeproof manifests` cannot know.
 
-A `Gap` is an unmodelled use of a field or what a change takes away (`fields`), or an object that may not exist (`resolving`).
+A `Risk` is an unmodelled use of a field or what a change takes away (`fields`), or an object that may not exist (`resolving`).
 Unlike an owner that is `left_out`, it leaves other properties and events decided, and all violations as they are.
 """
 
@@ -26,17 +26,17 @@ READINESS = ("available", "budget_kept", "rollout_ends", "drain_ends", "pods_rea
 START = (*READINESS, "pods_placed", "spread_kept")
 """Those that depend on where pods go, and whether they start."""
 OWN_PROPERTIES = {"Service": "available", "PodDisruptionBudget": "budget_kept", "HorizontalPodAutoscaler": "autoscalers_active"}
-"""The search omits the property of such an object if it has no pods, which may be just what the gap is about."""
+"""The search omits the property of such an object if it has no pods, which may be just what the risk is about."""
 
 
-class Gap(NamedTuple):
+class Risk(NamedTuple):
     """Something in the object `ref` on which some properties depend in the given `events`, or in all if there are none."""
 
     ref: Ref
     location: str
     text: str
     key: Hashable
-    """Is equal for the same gap in another version."""
+    """Is equal for the same risk in another version."""
     properties: tuple[str, ...] = START
     events: tuple[str, ...] = ()
     target: Ref | None = None
@@ -52,41 +52,41 @@ def locate(origin: Origin | None, *keys: Key) -> str:
     return f"{origin.file}:{origin.find_line(*keys)}" if origin else ""
 
 
-def make_gap(ref: Ref, location: str, text: str) -> Gap:
-    """Return a gap that is the same in each version in which its text is."""
-    return Gap(ref, location, text, (ref, text))
+def make_risk(ref: Ref, location: str, text: str) -> Risk:
+    """Return a risk that is the same in each version in which its text is."""
+    return Risk(ref, location, text, (ref, text))
 
 
-def make_withdrawal(ref: Ref, location: str, action: str) -> Gap:
-    """Return the gap for what a change takes away. The `action` starts with a verb."""
+def make_withdrawal(ref: Ref, location: str, action: str) -> Risk:
+    """Return the risk for what a change takes away. The `action` starts with a verb."""
     text = f"the change {action}, and nothing shows that the application still works"
-    return make_gap(ref, location, text)._replace(accepted_as=WITHDRAWN)
+    return make_risk(ref, location, text)._replace(accepted_as=WITHDRAWN)
 
 
-def weaken(outcome: Outcome, gaps: Iterable[Gap]) -> Outcome:
-    """Return an outcome in which no property holds that depends on a gap. A user's invariant may depend on any."""
+def weaken(outcome: Outcome, risks: Iterable[Risk]) -> Outcome:
+    """Return an outcome in which no property holds that depends on a risk. A user's invariant may depend on any."""
     events = list_event_names(outcome.event)
     properties = dict(outcome.properties)
     invariants = properties.keys() - {*PROPERTIES, *WIRING, *HAZARDS}
     relevant = []
-    for gap in gaps:
-        if not properties or (gap.events and events.isdisjoint(gap.events)):
+    for risk in risks:
+        if not properties or (risk.events and events.isdisjoint(risk.events)):
             continue
-        affected = [name for name in gap.properties if name in properties or name == OWN_PROPERTIES.get(gap.ref.kind)]
+        affected = [name for name in risk.properties if name in properties or name == OWN_PROPERTIES.get(risk.ref.kind)]
         if undecided := [name for name in (*affected, *invariants) if properties.get(name) is not Verdict.VIOLATED]:
             properties |= dict.fromkeys(undecided, Verdict.UNKNOWN)
         if undecided or affected:  # The violations may be accepted ones.
-            relevant.append(gap)
+            relevant.append(risk)
     if not relevant:
         return outcome
     return replace(outcome, properties=properties, reasons=(*outcome.reasons, _explain(relevant)))
 
 
-def _explain(gaps: Sequence[Gap]) -> str:
-    texts = [*map(str, gaps[:NAMED_MAX])]
-    if len(gaps) > NAMED_MAX:
-        texts.append(f"and {format_count(len(gaps) - NAMED_MAX, 'other')}")
-    first = gaps[0]
+def _explain(risks: Sequence[Risk]) -> str:
+    texts = [*map(str, risks[:NAMED_MAX])]
+    if len(risks) > NAMED_MAX:
+        texts.append(f"and {format_count(len(risks) - NAMED_MAX, 'other')}")
+    first = risks[0]
     name = first.accepted_as
     ref = first.target or first.ref
     return (
