@@ -19,8 +19,11 @@ import click
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, release_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import open_progress_line
+from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -130,15 +133,14 @@ def manifests(
 
 
 def collect_results(subject: str, check: Callable[[Limits], list[Result]], limits: Limits) -> list[Result]:
-    """Return the results of a check, or the one that a job makes of its exception."""
-    found: list[Result] = []
-
-    def run(_subject: str, its_limits: Limits) -> Result:
-        found.extend(check(its_limits))
-        return Result(subject, "manifests", Verdict.HOLDS)
-
-    ending = Job("manifests", subject, run).run(limits)
-    return found if ending.verdict is Verdict.HOLDS else [ending]
+    """Return the results of a check, or one for its exception."""
+    started = time.perf_counter()
+    try:
+        return check(limits)
+    except InvalidInput as error:
+        return [error.make_result(subject, "manifests", seconds=time.perf_counter() - started)]
+    except Exception as error:
+        return [report_gap(subject, "manifests", Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))]
 
 
 def generate_event_jobs(results: Sequence[Result], subject: str | None, *, verbose: bool = False) -> Iterator[Job]:

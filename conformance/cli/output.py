@@ -122,8 +122,7 @@ def _list_causes(results: Sequence[Result]) -> Iterator[Annotation]:
         story += [f"events: {', '.join(cause.events)}", *[f"likewise: {other}" for other in list_other_workloads(cause)]]
         yield annotation._replace(story=story, events=cause.events)
     for obstacle in find_obstacles(results):
-        result = replace(obstacle.results[0], verdict=obstacle.verdict, property=None, message=obstacle.reason)
-        yield Annotation(result, events=obstacle.events)
+        yield Annotation(obstacle.summary, events=obstacle.events)
 
 
 def list_annotations(result: Result) -> list[Annotation]:

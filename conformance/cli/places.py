@@ -1,14 +1,13 @@
 """Finds the file of the repository at which CI shows a result of `kubeproof manifests`.
 
 Code hosts drop an annotation whose file does not exist, and manifests often come from `helm template` through a pipe. So
-candidates are tried from the most exact to the most general: the named file, the object's definition or template, a file in the
-message, the chart, and at last kubeproof's configuration.
+candidates are tried from the most exact to the most general: the named file, the object's definition or template, the place of
+an error or a gap, the chart, and at last kubeproof's configuration.
 """
 
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
@@ -22,9 +21,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Tree, r
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, SUFFIXES
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
-
-PLACE = re.compile(r"(.+?)(?::(\d+))?: ")
-"""How a message about bad input starts."""
 
 
 def locate_result(result: Result, place: Place | None = None) -> Location:
@@ -42,12 +38,12 @@ def _list_candidates(result: Result, named: Location, place: Place) -> Iterator[
     if place.what:  # The manifests came through a pipe or from a command.
         kind, _, name = place.what.partition(" ")
         yield from _find_object(kind, name.rpartition("/")[2], place.source)
-    if found := PLACE.match(result.message):
-        yield Location(found[1], int(found[2] or 1))
-    if found := re.search(r"\(([^()]+?):(\d+)", result.message):  # an object that was left out
-        yield Location(found[1], int(found[2]))
-    if found := re.search(r"\(from (\S+)\)$", result.message):
-        yield from _find_object("", "", found[1])
+    if error := result.input_error:
+        yield Location(error.where, error.line or 1)
+        if error.source:
+            yield from _find_object("", "", error.source)
+    for file, line in (gap.place for gap in result.gaps if gap.place):
+        yield Location(file, line or 1)
     for path in [result.subject.partition(" --values ")[0], *result.subject.split()]:
         yield Location(path, 1)
         yield from (Location(str(Path(path, name)), 1) for name in (CHART, *KUSTOMIZATIONS))

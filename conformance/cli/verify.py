@@ -248,8 +248,8 @@ def _point_at_keys(job: Job, folder: Path, *entry: str | int) -> Job:
 def _point_at_key(result: Result, folder: Path, entry: tuple[str | int, ...]) -> Result:
     from kubeproof.conformance.scenarios.project_errors import point_at_key
 
-    if result.verdict is Verdict.INVALID:
-        return replace(result, message=point_at_key(result.message, folder, entry))
+    if result.input_error and (error := point_at_key(result.input_error, folder, entry)):
+        return error.make_result(result.subject, result.kind, result.details, seconds=result.seconds)
     return result
 
 

@@ -14,6 +14,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.spare_nodes import count_blocked_nodes, has_plain_anti_affinity
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
@@ -148,7 +149,7 @@ class Workloads:
         evictable = tuple(_make_evictable(value, is_fenced=is_fenced) for value in objects)
         outcome = self._explore(replace(self.problem, objects=evictable, invariants=()), loss, refs)
         examples = [example for example in outcome.counterexamples if example.violation.property in PLACED]
-        stuck = {example.violation.subject: _explain_stuck(example) for example in examples}
+        stuck = {example.subject: _explain_stuck(example) for example in examples}
         verdicts = [outcome.properties.get(name) for name in PLACED]
         is_complete = verdicts[0] is not None and Verdict.UNKNOWN not in verdicts and not (stuck and outcome.reasons)
         doubt = "" if is_complete else f"not all placements were searched: {'; '.join(outcome.reasons)}"
@@ -167,7 +168,7 @@ class Workloads:
 
     def _explore(self, problem: Problem, loss: Loss, only: Collection[Ref] = ()) -> Outcome:
         if loss.event.count("+") >= PARTS_MAX:
-            return Outcome(loss.event, {}, reasons=("too many nodes fail one by one",))
+            return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one"),))
         effort = None if self._limits.has_time_limit else EFFORT
         return explore(replace(problem, failing=loss.nodes), [loss.event], self._limits, only=only, effort=effort).outcomes[0]
 
@@ -175,9 +176,7 @@ class Workloads:
 def _explain_stuck(example: Counterexample) -> str:
     """Return the message of a violation, with that of the scheduler."""
     pods = (example.steps[-1].placement if example.steps else example.start).pods
-    reasons = [
-        pod.message for pod in pods if pod.workload == example.violation.subject and pod.phase == "pending" and pod.message
-    ]
+    reasons = [pod.message for pod in pods if pod.workload == example.subject and pod.phase == "pending" and pod.message]
     return ": ".join([example.violation.message, *[reason.partition(" preemption:")[0] for reason in reasons[:1]]])
 
 

@@ -11,6 +11,7 @@ import re
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -59,8 +60,8 @@ class Cause(NamedTuple):
 class Obstacle(NamedTuple):
     """A reason why some results are `unknown` or `invalid`, or why a violated one is incomplete."""
 
-    verdict: Verdict
-    reason: str
+    summary: Result
+    """The first result, as it would be with this reason alone."""
     results: list[Result]
 
     @property
@@ -71,15 +72,14 @@ class Obstacle(NamedTuple):
 
 def find_obstacles(results: Iterable[Result]) -> list[Obstacle]:
     """Return each reason why something in some results is undecided. Those of invalid input come first."""
-    obstacles: dict[str, Obstacle] = {}
+    obstacles: dict[Hashable, Obstacle] = {}
     for result in results:
-        reasons = result.details.reasons if isinstance(result.details, ManifestsDetails) else []
-        if not reasons and result.verdict in (Verdict.UNKNOWN, Verdict.INVALID):
-            reasons = [result.message]
-        verdict = Verdict.INVALID if result.verdict is Verdict.INVALID else Verdict.UNKNOWN
-        for reason in reasons:
-            obstacles.setdefault(reason, Obstacle(verdict, reason, [])).results.append(result)
-    return sorted(obstacles.values(), key=lambda obstacle: obstacle.verdict is Verdict.UNKNOWN)
+        if result.verdict is Verdict.INVALID:
+            obstacles.setdefault(result.input_error or result.subject, Obstacle(result, [])).results.append(result)
+        for gap in dict.fromkeys(gap._replace(properties=None) for gap in result.gaps):
+            summary = report_gap(result.subject, result.kind, gap, result.details, seconds=result.seconds)
+            obstacles.setdefault(gap, Obstacle(summary, [])).results.append(result)
+    return sorted(obstacles.values(), key=lambda obstacle: obstacle.summary.verdict is Verdict.UNKNOWN)
 
 
 def find_causes(results: Iterable[Result]) -> list[Cause]:

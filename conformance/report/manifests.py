@@ -50,7 +50,7 @@ def format_manifests_result(
     if violated or held:
         title += make_printable(f": {', '.join(violated or held)}")
     reasons = _format_reasons(result, () if verbose else obstacles)
-    lines = [reasons or result.message] if result.verdict is Verdict.UNKNOWN else []
+    lines = [reasons] if result.verdict is Verdict.UNKNOWN else []
     if verbose:
         lines += [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
     elif details.violations:
@@ -70,24 +70,25 @@ def format_failures(results: Sequence[Result]) -> list[str]:
     lines = []
     causes = find_causes(results)
     for cause in causes:
-        lines.append(f"{format_verdict(Verdict.VIOLATED)}  {make_printable(cause.first.result.subject)}")
+        lines.append(f"{format_verdict(cause.first.result.verdict)}  {make_printable(cause.first.result.subject)}")
         body = _format_cause(cause, is_told=len(causes) == 1, has_events=True, steps_max=BRIEF_STEPS_MAX)
         lines += [INDENT + make_printable(line) for line in body]
     for obstacle in find_obstacles(results):
         title = _name_applications([result.subject for result in obstacle.results])
         if obstacle.events:
             title += f": {', '.join(obstacle.events)}"
-        lines += [f"{format_verdict(obstacle.verdict)}  {make_printable(title)}", INDENT + make_printable(obstacle.reason)]
+        summary = obstacle.summary
+        lines += [f"{format_verdict(summary.verdict)}  {make_printable(title)}", INDENT + make_printable(summary.message)]
     return lines
 
 
 def _format_reasons(result: Result, obstacles: Sequence[Obstacle]) -> str:
     """Return why an event is undecided. A reason that an earlier result has is only referred to."""
-    firsts = {obstacle.reason: obstacle.results[0] for obstacle in obstacles}
+    firsts = {gap: obstacle.results[0] for obstacle in obstacles for gap in obstacle.summary.gaps}
     texts = []
-    for reason in result.get_details(ManifestsDetails).reasons:
-        first = firsts.get(reason, result)
-        texts.append(reason if first is result else f"the same reason as in {_name_other(first, result)}")
+    for gap in result.gaps:
+        first = firsts.get(gap._replace(properties=None), result)
+        texts.append(gap.reason if first is result else f"the same reason as in {_name_other(first, result)}")
     return "; ".join(dict.fromkeys(texts))
 
 

@@ -37,3 +37,5 @@ class Gap(NamedTuple):
     """What is missing and what to do about it, for output only."""
     properties: tuple[str, ...] | None = None
     """The properties that it could change. None stands for all that were checked."""
+    place: tuple[str, int | None] | None = None
+    """The file and line of its cause, at which CI shows it."""

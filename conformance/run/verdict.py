@@ -78,6 +78,7 @@ class InputError(NamedTuple):
     where: str
     line: int | None
     problem: str
+    source: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,11 +145,13 @@ class InvalidInput(Exception):
     """Raised for input that cannot be checked. It says what was expected where, and becomes the verdict `invalid`.
 
     `where` is a file's name as the user gave it. `line` counts from 1, and is None if the input has no lines.
+    `source` is the template from which the input was rendered.
     """
 
-    def __init__(self, where: str, line: int | None, problem: str) -> None:
+    def __init__(self, where: str, line: int | None, problem: str, *, source: str | None = None) -> None:
         super().__init__(where, line, problem)  # unformatted, so that the exception can be pickled
         self.line = line
+        self.source = source
 
     def __str__(self) -> str:
         where, line, problem = self.args
@@ -158,7 +161,9 @@ class InvalidInput(Exception):
         """Return the `invalid` result of an input with this error."""
         if details is None:
             details = Details()
-        return Result(subject, kind, Verdict.INVALID, None, str(self), seconds, details, input_error=InputError(*self.args))
+        where, line, problem = self.args
+        parts = InputError(where, line, problem, self.source)
+        return Result(subject, kind, Verdict.INVALID, None, str(self), seconds, details, input_error=parts)
 
 
 # The maximum length of text from the input that a message repeats.

@@ -11,26 +11,29 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.conformance.run.verdict import InputError, InvalidInput
 from kubeproof.conformance.scenarios.project import locate_error, read_table
 
 PLURAL_KEYS = {"event": "events", "stub": "stubs"}
 """The other keys are named like their options."""
 
 
-def point_at_key(message: str, folder: Path, entry: Keys) -> str:
-    """Return a message with the file, line and key, if it is about a key of `entry` or a missing file that the table names."""
-    culprit, _, problem = message.partition(": ")
+def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput | None:
+    """Return an error with the file, line and key, if it is about a key of `entry` or a missing file that the table names."""
+    if error.line is not None:
+        return None
+    culprit = error.where
     values = dict(_list_values(read_table(folder), ()))
     name = culprit.removeprefix("--").replace("-", "_")
     key = PLURAL_KEYS.get(name, name)
     # An only entry may be written without a list, and then has no position.
     for keys in ((*entry, key), (*entry[:1], key)):
         if entry and keys in values:
-            return str(locate_error(folder, reject_key(keys, problem)))
+            return locate_error(folder, reject_key(keys, error.problem))
     for keys, value in values.items():
         if value == culprit and not (folder / culprit).exists():
-            return str(locate_error(folder, reject_key(keys, message)))
-    return message
+            return locate_error(folder, reject_key(keys, f"{culprit}: {error.problem}"))
+    return None
 
 
 def _list_values(value: Any, keys: Keys) -> Iterator[tuple[Keys, Any]]:

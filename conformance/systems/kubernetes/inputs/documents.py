@@ -98,7 +98,9 @@ class Origin:
         source = f" (from {self.foreign_source})" if self.foreign_source else ""
         if self.owner:
             problem = f"{self.owner}, read as {problem}"
-        return InvalidInput(self.file, self.find_line(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}")
+        return InvalidInput(
+            self.file, self.find_line(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}", source=self.foreign_source
+        )
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}{f' ({self.foreign_source})' if self.foreign_source else ''}"

@@ -29,7 +29,6 @@ RECREATED = {
     "kustomize.toolkit.fluxcd.io/force": "enabled",
 }
 """The annotations that make a tool recreate an object instead of updating it, each with a substring of the value."""
-NOT_REPLACED = "cannot replace the deployed version: "
 FIELDS_SHOWN = 5
 REPLACEMENTS = {
     "StatefulSet": "first delete the StatefulSet with --cascade=orphan, which leaves its pods and claims as they are",
@@ -39,8 +38,12 @@ REPLACEMENTS = {
 """How to change an immutable field of the kinds whose plain deletion would lose pods or data."""
 
 
+class NotReplaced(InvalidInput):
+    """The API server rejects the update from the deployed version of an object."""
+
+
 def require_update(deployed: Found, new: Found, classes: Iterable[Found], release: Release) -> None:
-    """Raise InvalidInput if the API server rejects the update. Admission reads the `classes` of storage, priority and runtime."""
+    """Raise NotReplaced if the API server rejects the update. Admission reads the `classes` of storage, priority and runtime."""
     if _is_recreated(deployed, new):
         return
     server = admission.start_server(release)
@@ -59,16 +62,16 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found], releas
     response = _try_update(server, path, value)
     if response.code < 300:
         return
-    error = admission.make_rejection_error(new, response, NOT_REPLACED)
+    error = admission.make_rejection_error(new, response, "cannot replace the deployed version: ")
     fields = [*_find_rejected(server, path, live, value, response)]
     if not fields or not _can_be_created(server, new, value):
-        raise error
+        raise NotReplaced(*error.args, source=error.source)
     if len(fields) > FIELDS_SHOWN:
         fields[FIELDS_SHOWN:] = [format_count(len(fields) - FIELDS_SHOWN, "other field")]
     replacement = REPLACEMENTS.get(new.kind.name, f"first delete the {new.kind.name}")
     where, line, problem = error.args
     advice = f"The versions differ in {join_with_and(fields)}: keep what is deployed, or {replacement}"
-    raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advice}")
+    raise NotReplaced(where, line, f"{problem.rstrip('.')}. {advice}", source=error.source)
 
 
 def has_annotation(value: Object, parts: dict[str, str]) -> bool:

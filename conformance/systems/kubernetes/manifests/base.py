@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NOT_REPLACED
+from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
@@ -172,9 +172,9 @@ def read_change(read: Reader, new: Application, old: Application) -> Inputs:
         if _select_decisive(new) == _select_decisive(old):
             raise NoWorkload(*error.args) from None
         raise
-    except InvalidInput as error:
-        if NOT_REPLACED in error.args[2]:
-            raise
+    except NotReplaced:
+        raise
+    except InvalidInput:
         former = _find_error(read, old)
         if former is None:
             raise

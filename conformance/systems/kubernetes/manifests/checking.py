@@ -18,11 +18,13 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import read_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
@@ -30,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NOT_REPLACED
+from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
@@ -131,13 +133,13 @@ def check_applications(
         except OnlyPolicies:
             files = join_with_and(application.files[:NAMED_MAX]) or "them"
             message = f"it has budgets, autoscalers or quotas, but no workload: check {files} together with their workloads"
-            results.append(Result(subject, KIND, Verdict.UNKNOWN, message=message))
+            results.append(report_gap(subject, KIND, Gap(GapKind.UNCHECKED, message)))
         except NoWorkload:
             empty.append(subject)
             if base:
                 base.note_unexplored(application)
         except InvalidInput as error:
-            results.append(Result(subject, KIND, Verdict.INVALID, message=str(error)))
+            results.append(error.make_result(subject, KIND))
     if base:
         return results
     if not results:
@@ -168,16 +170,20 @@ def _check_application(
         read = partial(read_application, settings, limits, invariants, accepted)
         inputs = read_change(read, application, old) if base and old else read(application, old)
     except Unavailable as error:
-        return [Result(subject, KIND, Verdict.UNKNOWN, message=_explain_unavailable(application, error, accepted))]
+        return [
+            report_gap(
+                subject, KIND, Gap(GapKind.UNREAD, _explain_unavailable(application, error, accepted), place=error.args[:2])
+            )
+        ]
     except LimitReached as limit:
         return [_report_limit(subject, limit, started)]
     except OnlyLeftOut as error:
-        return [Result(subject, KIND, Verdict.UNKNOWN, message=error.args[2])]
+        return [report_gap(subject, KIND, error.gap)]
     except InvalidInput as error:
         raise _advise_values(application, error) from None
     for acceptance in inputs.accepted:
         # A misspelt name would otherwise silently accept nothing.
-        _require_known(acceptance, [*PROPERTIES, *WIRING, *PSEUDO_PROPERTIES, *[invariant.name for invariant in invariants]])
+        _require_known(acceptance, [*PROPERTIES, *WIRING, *HAZARDS, *PSEUDO_PROPERTIES, *[each.name for each in invariants]])
     if out is not None:
         try:
             Path(out).mkdir(parents=True, exist_ok=True)
@@ -262,7 +268,7 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
     """Add advice to an error in a template. Many charts render an incomplete object until they get their values."""
     where, line, problem = error.args
     chart = application.chart
-    if NOT_REPLACED in problem:  # The cause is the deployed version, and not a missing value.
+    if isinstance(error, NotReplaced):  # The cause is the deployed version, and not a missing value.
         return error
     if chart is None or chart.values or chart.inline or not Path(where).is_relative_to(Path(chart.folder, "templates")):
         return error
@@ -270,7 +276,7 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
 
 
 def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:
-    return Result(subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - started)
+    return report_gap(subject, KIND, Gap(GapKind.LIMIT, str(limit)), seconds=time.perf_counter() - started)
 
 
 def read_application(

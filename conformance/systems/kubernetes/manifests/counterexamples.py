@@ -9,16 +9,16 @@ violation without a search.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Target, Violation, get_target
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search.narration import Narration
-from kubeproof.conformance.systems.kubernetes.manifests.search.search import LIVELOCK, Finding, Path, Search
+from kubeproof.conformance.systems.kubernetes.manifests.search.search import LIVELOCK, Path, Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, State
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS, find_counterexamples
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING, build_counterexamples, check_wiring
@@ -39,7 +39,7 @@ class Diverged(Exception):
         return f"step {self.index + 1} ({self.key}) is not possible"
 
 
-def build_counterexample(search: Search, event: str, finding: Finding, path: Path) -> Counterexample:
+def build_counterexample(search: Search, event: str, target: Target, path: Path) -> Counterexample:
     """Return the counterexample for a path that a search has found."""
     run = _Replay(search, event)
     canonical = search.world.topology.canonicalize
@@ -52,9 +52,9 @@ def build_counterexample(search: Search, event: str, finding: Finding, path: Pat
             else:
                 run.take(next(move for move in run.generate_moves() if canonical(move.state) == wanted))
     # For a livelock, keep going until a state repeats, so that the counterexample contains the loop.
-    while finding == LIVELOCK and run.find_loop() is None:
+    while target == LIVELOCK and run.find_loop() is None:
         run.take(next(run.generate_moves()))
-    found = run.conclude(finding)
+    found = run.conclude(target)
     assert found is not None
     return found
 
@@ -76,7 +76,7 @@ def walk(
     members = {Ref(*ref) for ref in group}
     if name in HAZARDS and not keys:
         hazards = find_counterexamples(cluster.inventory, event, name)
-        return next((hazard for hazard in hazards if hazard.violation.subject == subject), None)
+        return next((hazard for hazard in hazards if hazard.subject == subject), None)
     if name in WIRING and not keys:
         checks = [check for check in check_wiring(cluster.inventory) if (check.property, check.subject) == (name, subject)]
         return next(build_counterexamples(cluster.inventory, event, checks), None)
@@ -95,8 +95,8 @@ def walk(
         if move is None:
             raise Diverged(index, key)
         run.take(move)
-    finding = LIVELOCK if name == LIVELOCK[0] else (name, subject and Ref(*subject))
-    while (found := run.conclude(finding)) is None and run.can_start_next_stage():
+    target = LIVELOCK if name == LIVELOCK[0] else (name, subject and Ref(*subject))
+    while (found := run.conclude(target)) is None and run.can_start_next_stage():
         run.start_next_stage()
     return found
 
@@ -139,23 +139,40 @@ class _Replay:
         first = self._states.index(self._states[-1])
         return first if first < len(self._steps) else None
 
-    def conclude(self, finding: Finding) -> Counterexample | None:
+    def conclude(self, target: Target) -> Counterexample | None:
         """Return the counterexample if the property fails in the current state, and None otherwise."""
         world = self._search.world
-        loop = self.find_loop() if finding == LIVELOCK else None
-        if finding == LIVELOCK:
-            violation = None if loop is None or self._can_converge() else self._describe_livelock(loop)
+        state = self.narration.state
+        loop = None
+        if target == LIVELOCK:
+            loop = self.find_loop()
+            if loop is None or self._can_converge():
+                return None
+            workloads = self._list_looping(loop)
+            message = f"pods of {workloads[0]} are created and deleted for ever"
+            violation: Violation | None = Finding(LIVELOCK[0], message, objects=workloads[:1])
         else:
-            found = self._search.find_violations(self._stage, self.narration.state, is_at_rest=self._has_converged())
-            violation = next(
-                (self._add_workloads(failed) for failed in found if (failed.property, failed.subject) == finding), None
-            )
+            workloads = self._list_concerned(target[1])
+            found = self._search.find_violations(self._stage, state, is_at_rest=self._has_converged())
+            violation = next((failed for failed in found if get_target(failed) == target), None)
         if violation is None:
             return None
-        group = [workload.ref for workload in world.group.workloads]
-        blocked = [*self.narration.list_blocked(self._search.reconciling)]
-        blocked += self._search.moves[self._stage].list_rejected(self.narration.state)
-        return Counterexample(self._event, violation, tuple(group), self._start, tuple(self._steps), tuple(blocked), loop)
+        reconciling = self._search.reconciling
+        group = tuple([workload.ref for workload in world.group.workloads])
+        obstacles = dict.fromkeys(self.narration.list_obstacles(reconciling, workloads or group))
+        return Counterexample(
+            self._event,
+            violation._replace(evidence=tuple(obstacles)),
+            workloads,
+            group,
+            self._start,
+            tuple(self._steps),
+            (*self.narration.list_blocked(reconciling), *self._search.moves[self._stage].list_rejected(state)),
+            loop,
+            webhooks=tuple(
+                [(ref, name) for ref, name, service in world.group.webhooks if world.endpoints.is_down(state, service)]
+            ),
+        )
 
     def _has_converged(self) -> bool:
         return next(self.generate_moves(), None) is None
@@ -173,27 +190,25 @@ class _Replay:
             visited.update(new)
         return False
 
-    def _describe_livelock(self, loop: int) -> Violation:
+    def _list_looping(self, loop: int) -> tuple[Ref, ...]:
+        """Return the workloads whose pods are written in a loop."""
         steps = self._steps[loop:]
         names = {write.target.name for step in steps for write in step.writes if write.target.kind == "Pod"}
         workloads = [*dict.fromkeys([pod.workload for step in steps for pod in step.placement.pods if pod.name in names])]
-        subject = workloads[0] if workloads else self._search.world.group.workloads[0].ref
-        return Violation(
-            LIVELOCK[0], subject, tuple(workloads or [subject]), f"pods of {subject} are created and deleted for ever"
-        )
+        return tuple(workloads or [self._search.world.group.workloads[0].ref])
 
-    def _add_workloads(self, violation: Violation) -> Violation:
-        """Complete the violation of a Service, a budget or an invariant with the workloads whose pods it concerns."""
+    def _list_concerned(self, subject: Ref | None) -> tuple[Ref, ...]:
+        """Return the workloads whose pods the violation of a workload, a Service, a budget or an invariant concerns."""
         world = self._search.world
-        if violation.workloads:
-            return violation
+        if subject and any(workload.ref == subject for workload in world.group.workloads):
+            return (subject,)
         services = [make_ref(service) for service in world.group.services]
         budgets = [make_ref(budget) for budget in world.group.budgets]
         concerned = {
             template.workload
             for template in world.templates.all
-            if violation.subject in (None, *[services[index] for index in (*template.services, *template.former_services)])
-            or violation.subject in [budgets[index] for index in (*template.budgets, *template.former_budgets)]
+            if subject in (None, *[services[index] for index in (*template.services, *template.former_services)])
+            or subject in [budgets[index] for index in (*template.budgets, *template.former_budgets)]
         }
         own = [workload for number, workload in enumerate(world.group.workloads) if number in concerned and not workload.is_load]
-        return replace(violation, workloads=tuple([workload.ref for workload in own]))
+        return tuple([workload.ref for workload in own])

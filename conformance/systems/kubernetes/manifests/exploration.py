@@ -16,13 +16,13 @@ from functools import cached_property, reduce
 from itertools import count
 from typing import NamedTuple
 
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import explain_impossible, list_assumptions, list_not_modelled
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.losses import excuse
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.losses import find_loss
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.search.examination import FIRST_EFFORT, Examination, examine
@@ -33,14 +33,14 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL,
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
-from kubeproof.conformance.workers.executor import Executor, InProcess
+from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 
 THOROUGH = 5_000_000
 """The effort of a search without a time limit: about a minute."""
 GROWTH = 8
 """The factor by which the effort grows from round to round."""
 NAMES_MAX = 3
-SEVERITY = (Verdict.HOLDS, Verdict.UNKNOWN, Verdict.VIOLATED)
+CROWDED = "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"
 
 
 class Task(NamedTuple):
@@ -72,12 +72,16 @@ class Examiner:
         try:
             limits.check()
         except LimitReached as limit:
-            # Even to find out which properties apply would take too long for thousands of tasks.
-            names = [*PROPERTIES, *[invariant.name for invariant in self.cluster.inventory.problem.invariants]]
-            return task, Examination(frozenset(["pods_placed"]), unfinished=frozenset(names), limit=str(limit))
+            return task, self.abandon(GapKind.LIMIT, str(limit))
         workloads = [self.cluster.inventory.workloads[number] for number in task.workloads]
         scope = Scope(self.cluster, workloads, parse_event(task.event))
         return task, examine(scope, task.event, units, limits, reductions, task.services)
+
+    def abandon(self, kind: GapKind, reason: str) -> Examination:
+        """Return the examination of a task that was not done."""
+        # Even to find out which properties apply would take too long for thousands of tasks.
+        names = [*PROPERTIES, *[invariant.name for invariant in self.cluster.inventory.problem.invariants]]
+        return Examination(frozenset(["pods_placed"]), unfinished=frozenset(names), limit=reason, gap_kind=kind)
 
 
 def explore(
@@ -129,17 +133,22 @@ class _Campaign:
         while tasks := [task for task in self.plan.list_open_tasks() if task not in tried]:
             tried.update(tasks)
             runner = executor if executor and len(tasks) > 1 else InProcess()
-            examined = runner.map_unordered(self._examiner, [(task, units) for task in tasks], lambda: None)
-            for number, (task, examination) in enumerate(examined, 1):
-                self.plan.note(task, examination)
-                yield len(tasks) - number
+            remaining = {*tasks}
+            try:
+                for task, examination in runner.map_unordered(self._examiner, [(task, units) for task in tasks], lambda: None):
+                    self.plan.note(task, examination)
+                    remaining.discard(task)
+                    yield len(remaining)
+            except WorkerLost as lost:
+                for task in remaining:
+                    self.plan.note(task, self._examiner.abandon(GapKind.FAILED_WORK, str(lost)))
 
     def conclude(self) -> Exploration:
         """Return what is known of the events of this start."""
         cluster = self._examiner.cluster
         outcomes = []
         for event, reason in self._impossible.items():
-            outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.build_outcome(event)
+            outcome = Outcome(event, gaps=(Gap(GapKind.UNCHECKED, reason, ()),)) if reason else self.plan.build_outcome(event)
             marked = [replace(example, is_at_minimum=self._start.is_at_minimum) for example in outcome.counterexamples]
             outcome = replace(outcome, counterexamples=tuple(marked))
             outcomes.append(outcome if reason else add_forbidden(cluster.inventory, add_wiring(cluster.inventory, outcome)))
@@ -166,18 +175,15 @@ def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Expl
 
 
 def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
-    """Merge the outcomes of two starts. The worse verdict wins, and the first counterexample for each object is kept."""
-    verdicts = {**first.properties}
-    for name, verdict in other.properties.items():
-        verdicts[name] = max(verdict, verdicts.get(name, verdict), key=SEVERITY.index)
-    known = {(found.violation.property, found.violation.subject) for found in first.counterexamples}
-    new = [found for found in other.counterexamples if (found.violation.property, found.violation.subject) not in known]
+    """Merge the outcomes of two starts. The first counterexample for each object is kept."""
+    known = {found.identity for found in first.counterexamples}
+    new = [found for found in other.counterexamples if found.identity not in known]
     return Outcome(
         first.event,
-        verdicts,
+        tuple(dict.fromkeys([*first.checked, *other.checked])),
         (*first.counterexamples, *new),
-        tuple(dict.fromkeys([*first.notes, *other.notes])),
-        tuple(dict.fromkeys([*first.reasons, *other.reasons])),
+        tuple(dict.fromkeys([*first.gaps, *other.gaps])),
+        tuple(dict.fromkeys([*first.outages, *other.outages])),
         first.states + other.states,
         first.seconds + other.seconds,
         tuple(dict.fromkeys([*first.losses, *other.losses])),
@@ -208,6 +214,16 @@ def _find_shared_services(
         if len(members) > 1 and any(task in chosen for task in members):
             shared[service] = members
     return shared
+
+
+def _collect_counterexamples(apart: Collection[Examination], together: Examination | None) -> list[Counterexample]:
+    """Return a counterexample for each property and object. That of an entangled group may be impossible with the others."""
+    found = {example.identity: example for example in together.counterexamples} if together else {}
+    for examination in apart:
+        if not examination.is_entangled:
+            for example in examination.counterexamples:
+                found.setdefault(example.identity, example)
+    return [*found.values()]
 
 
 class _Plan:
@@ -256,7 +272,7 @@ class _Plan:
         """Record the result of a task. One that a limit has cut short replaces an earlier one only if it has found more."""
         earlier = self._known.get(task)
         if earlier and examination.limit and len(examination.counterexamples) <= len(earlier.counterexamples):
-            examination = replace(earlier, limit=examination.limit, seconds=examination.seconds)
+            examination = replace(earlier, limit=examination.limit, gap_kind=examination.gap_kind, seconds=examination.seconds)
         self._known[task] = replace(examination, seconds=examination.seconds + (earlier.seconds if earlier else 0))
 
     def list_open_tasks(self) -> list[Task]:
@@ -304,55 +320,43 @@ class _Plan:
         if together and not together.unfinished:  # A complete joint search supersedes those of the groups.
             apart = {whole: together}
             together = None
-        counterexamples, unknown, reasons = self._collect_findings(apart, together)
-        excuses = [excuse(self._inventory, event, found.violation) for found in counterexamples]
-        counterexamples = [found for found, loss in zip(counterexamples, excuses, strict=True) if loss is None]
+        counterexamples = []
+        losses = [loss for result in apart.values() for loss in result.losses]
+        for example in _collect_counterexamples(apart.values(), together):
+            if loss := find_loss(self._inventory, example):
+                losses.append(loss)
+            else:
+                counterexamples.append(example)
         violated = {found.violation.property for found in counterexamples}
-        checked = violated.union(*[result.checked for result in apart.values()])
-        order = dict.fromkeys([*PROPERTIES, *sorted(checked)])
-        verdicts = {}
-        for name in order:
-            if name in violated:
-                verdicts[name] = Verdict.VIOLATED
-            elif name in checked:
-                verdicts[name] = Verdict.UNKNOWN if name in unknown else Verdict.HOLDS
-        outages = dict.fromkeys([ref for result in apart.values() for ref in result.outages])
-        notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
-        counterexamples.sort(key=lambda found: [*order].index(found.violation.property))
-        states = sum(result.states for result in everything)
-        seconds = sum(result.seconds for result in everything)
-        losses = dict.fromkeys([*[loss for result in apart.values() for loss in result.losses], *filter(None, excuses)])
-        is_blocked = "upgrade" in event and "drain_ends" in violated and len(apart) > 1
+        names = violated.union(*[result.checked for result in apart.values()])
+        checked = tuple([name for name in dict.fromkeys([*PROPERTIES, *sorted(names)]) if name in names])
         return Outcome(
-            event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses), is_blocked
+            event,
+            checked,
+            tuple(sorted(counterexamples, key=lambda found: checked.index(found.violation.property))),
+            tuple(self._list_gaps(apart, checked)),
+            tuple(dict.fromkeys([ref for result in apart.values() for ref in result.outages])),
+            sum(result.states for result in everything),
+            sum(result.seconds for result in everything),
+            tuple(dict.fromkeys(losses)),
+            is_blocked="upgrade" in event and "drain_ends" in violated and len(apart) > 1,
         )
 
-    def _collect_findings(
-        self, apart: dict[Task, Examination], together: Examination | None
-    ) -> tuple[list[Counterexample], set[str], list[str]]:
-        """Return the counterexamples, the properties that are undecided for some group, and the reasons for that."""
-        found = {}
-        if together:
-            found = {(example.violation.property, example.violation.subject): example for example in together.counterexamples}
-        unknown: set[str] = set()
-        reasons: dict[str, list[Task]] = {}
+    def _list_gaps(self, apart: Mapping[Task, Examination], checked: Sequence[str]) -> Iterator[Gap]:
+        """Yield the gaps of an event's tasks. Those with the same cause share one."""
+        causes: dict[tuple[GapKind, str], list[Task]] = {}
         for task, examination in apart.items():
-            if not examination.is_entangled:
-                for example in examination.counterexamples:
-                    found.setdefault((example.violation.property, example.violation.subject), example)
-            unknown |= examination.unfinished | examination.crowded
-            if examination.is_entangled:
-                unknown = unknown.union(*[other.checked for other in apart.values()])
             if examination.unfinished:
-                cause = examination.limit or "a longer --time-limit lets it continue"
+                limit = examination.limit or "a longer --time-limit lets it continue"
                 walks = ", and random walks found nothing more" if examination.states else ""
-                reasons.setdefault(f"the search of {{}} did not finish{walks} ({cause})", []).append(task)
-            elif examination.crowded:
-                text = (
-                    "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"
-                )
-                reasons.setdefault(text, []).append(task)
-        return [*found.values()], unknown, [text.replace("{}", self._name_workloads(tasks)) for text, tasks in reasons.items()]
+                causes.setdefault((examination.gap_kind, f"the search of {{}} did not finish{walks} ({limit})"), []).append(task)
+            elif examination.crowded or examination.is_entangled:
+                causes.setdefault((GapKind.UNSETTLED, CROWDED), []).append(task)
+        for (kind, template), tasks in causes.items():
+            undecided = {name for task in tasks for name in apart[task].unfinished | apart[task].crowded}
+            is_entangled = any(apart[task].is_entangled for task in tasks)
+            names = tuple([name for name in checked if is_entangled or name in undecided])
+            yield Gap(kind, template.replace("{}", self._name_workloads(tasks)), names)
 
     def _name_workloads(self, tasks: Sequence[Task]) -> str:
         workloads = [self._workloads[number] for task in tasks for number in task.workloads]

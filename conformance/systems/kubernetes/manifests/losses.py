@@ -1,11 +1,11 @@
 """Separates the unavoidable damage of a failure from the damage that better manifests would prevent.
 
 With six replicas in three zones, the loss of one zone can take two pods however they are placed. Reporting that as a violation
-of `maxUnavailable: 1` would not help anyone. Such a *loss* is a note, and a violation only with `--strict`. The same goes for a
-pod whose volume fails together with its node, and for a pod of a StatefulSet, which is not replaced on a dead node.
+of `maxUnavailable: 1` would not help anyone. Such a *loss* is outside the claim, and a violation only with `--strict`. So are a
+pod whose volume fails together with its node, and a pod of a StatefulSet, which is not replaced on a dead node.
 
 Anything worse than the best placement is still a violation, so a note hides nothing that could be avoided. The properties get
-their lowered thresholds from `find_floors` and `find_tied_claims`, and `exploration` calls `excuse` on the remaining
+their lowered thresholds from `find_floors` and `find_tied_claims`, and `exploration` calls `find_loss` on the remaining
 violations.
 """
 
@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Re
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, generalize_event
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import PENDING, Counterexample, Loss
 from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME
@@ -123,26 +123,30 @@ def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
             yield Loss("pods_placed", workload.ref, reason)
 
 
-def excuse(inventory: Inventory, event: str, violation: Violation) -> Loss | None:
+def find_loss(inventory: Inventory, example: Counterexample) -> Loss | None:
     """Return a violation as a loss, if it is only the outage of single pods."""
     if inventory.problem.strict or inventory.problem.single_replicas:
         return None
-    if (generalize_event(event), violation.property) == ("rollout", "budget_kept"):
-        return _excuse_restart(inventory, violation)
+    violation = example.violation
+    if (generalize_event(example.event), violation.property) == ("rollout", "budget_kept"):
+        return _match_restart(inventory, example)
     if violation.property == "available":
-        return _excuse_peers(inventory, violation) or _excuse_conversion(inventory, event, violation)
-    if violation.property == "pods_placed" and event in ("drain", *DOMAINS) and violation.message.endswith("stays pending"):
-        return _excuse_tied_pod(inventory, violation)
+        return _match_peers(inventory, example) or _match_conversion(inventory, example)
+    if violation.code == PENDING and example.event in ("drain", *DOMAINS):
+        return _match_tied_pod(inventory, example)
     return None
 
 
-def _excuse_tied_pod(inventory: Inventory, violation: Violation) -> Loss | None:
+def _match_tied_pod(inventory: Inventory, example: Counterexample) -> Loss | None:
     """Return a loss if the only pod of a workload cannot leave its node: its volume is there, or it names that node.
 
     A pod names a node for its hardware or its files. Only given nodes can show that another one would do.
     """
+    placements = [example.start, *[step.placement for step in example.steps]]
+    if not any(pod.node for placement in placements for pod in placement.pods if pod.workload == example.subject):
+        return None  # It does not fit on its node even before the event.
     for workload in inventory.workloads:
-        if workload.ref != violation.subject or workload.ref.kind not in REPLICATED or workload.count_replicas(()) != 1:
+        if workload.ref != example.subject or workload.ref.kind not in REPLICATED or workload.count_replicas(()) != 1:
             continue
         is_local = any(_is_tied(inventory, number, ["node"]) for number in list_claims(inventory, workload))
         is_pinned = inventory.problem.has_invented_nodes and _names_one_node(inventory.samples[workload][-1])
@@ -161,10 +165,15 @@ def _names_one_node(pod: PodInfo) -> bool:
     return any((term.key, term.operator, len(term.values)) == (HOSTNAME, "in", 1) for term in requirements)
 
 
-def _excuse_conversion(inventory: Inventory, event: str, violation: Violation) -> Loss | None:
+def _match_conversion(inventory: Inventory, example: Counterexample) -> Loss | None:
     """Return a loss if a change gives the only pod of a Service another kind of workload. No strategy avoids that gap."""
-    subject = violation.subject
-    if event != "rollout" or subject is None or subject not in inventory.reroutings or inventory.reroutings[subject].ports:
+    subject = example.subject
+    if (
+        example.event != "rollout"
+        or subject is None
+        or subject not in inventory.reroutings
+        or inventory.reroutings[subject].ports
+    ):
         return None
     [service] = [service for service in inventory.services if make_ref(service) == subject]
     backends = {*Relations(inventory).find_backends()[subject]}
@@ -177,33 +186,33 @@ def _excuse_conversion(inventory: Inventory, event: str, violation: Violation) -
     return None
 
 
-def _excuse_restart(inventory: Inventory, violation: Violation) -> Loss | None:
+def _match_restart(inventory: Inventory, example: Counterexample) -> Loss | None:
     """Return a loss if an operator has made the budget for the only pod of a StatefulSet.
 
     The operator restarts that pod to update it. Its budget is there to stop evictions, and states no goal of the user.
     """
-    subject = violation.subject
+    subject = example.subject
     controlled = [make_ref(budget) for budget in inventory.list_kind("PodDisruptionBudget") if find_controller_ref(budget)]
     if subject is None or subject not in controlled:
         return None
-    workloads = [workload for workload in inventory.workloads if workload.ref in violation.workloads]
+    workloads = [workload for workload in inventory.workloads if workload.ref in example.workloads]
     if [(workload.ref.kind, workload.count_replicas(())) for workload in workloads] != [("StatefulSet", 1)]:
         return None
     return Loss("budget_kept", subject, "only stops evictions: its operator restarts the single pod to update it")
 
 
-def _excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
+def _match_peers(inventory: Inventory, example: Counterexample) -> Loss | None:
     """Return the outage of a headless Service as a loss, if it only joins workloads of one replica each.
 
     Such a Service lets different components find each other. None stands in for another, so this is the outage of single pods.
     """
-    subject = violation.subject
+    subject = example.subject
     if subject is None:
         return None
     is_headless = any(
         make_ref(service) == subject and service["spec"].get("clusterIP") == "None" for service in inventory.services
     )
-    workloads = [workload for workload in inventory.workloads if workload.ref in violation.workloads]
+    workloads = [workload for workload in inventory.workloads if workload.ref in example.workloads]
     if not is_headless or len(workloads) < 2 or subject in inventory.reroutings:
         return None
     if any(workload.ref.kind not in REPLICATED or workload.count_replicas(()) > 1 for workload in workloads):

@@ -1,7 +1,7 @@
 """The result types of the search behind `kubeproof manifests`.
 
-An `Exploration` has an `Outcome` for each event, with a verdict for each property. Each violation has a `Counterexample`: a
-list of `Step`s, each with its `Write`s and the `Placement` of pods on nodes after it.
+An `Exploration` has an `Outcome` for each event, with what was checked, found and missed. Each violation has a
+`Counterexample`: a list of `Step`s, each with its `Write`s and the `Placement` of pods on nodes after it.
 
 These types are plain data with fixed names for pods and nodes, unlike the compact states of the search. `incidents/` builds the
 reports from them.
@@ -9,11 +9,15 @@ reports from them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import Obstacle
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 PodPhase = Literal["pending", "nominated", "starting", "unready", "ready", "terminating", "completed"]
@@ -48,6 +52,14 @@ Verb = Literal[
     "take_over",  # a new leader of the Component `target` begins
     "taint",  # the node is found unreachable, and its pods are marked as not ready
 ]
+Violation = Finding[Ref, Obstacle]
+"""Its object is the Service, budget or workload whose guarantee is broken. An invariant has none."""
+PENDING = "pending"
+"""The code of `pods_placed` for a pod that lacks nothing but a node."""
+PORT_RENAMED = "port_renamed"
+"""The code of `available` for a Service whose pods lack its named port during a change."""
+Target = tuple[str, Ref | None]
+"""A property, and the object for which it may fail."""
 Identity = tuple[str, str, Ref | None]
 """An event, a property, and the object for which it fails."""
 
@@ -109,17 +121,9 @@ class Step:
     """Identifies the step among those that were possible. A replay needs nothing else."""
 
 
-@dataclass(frozen=True, slots=True)
-class Violation:
-    """A property that fails for one object."""
-
-    property: str
-    subject: Ref | None
-    """The Service, budget or workload whose guarantee is broken. An invariant has none."""
-    workloads: tuple[Ref, ...]
-    """The workloads whose pods are concerned, the most concerned first."""
-    message: str
-    """What is wrong in the last state, as one sentence without a full stop."""
+def get_target(violation: Violation) -> Target:
+    """Return the property and the object of a violation."""
+    return violation.property, violation.objects[0] if violation.objects else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +132,8 @@ class Counterexample:
 
     event: str
     violation: Violation
+    workloads: tuple[Ref, ...]
+    """The workloads whose pods are concerned, the most concerned first."""
     group: tuple[Ref, ...]
     """The workloads that were explored together."""
     start: Placement
@@ -139,11 +145,18 @@ class Counterexample:
     """For `comes_to_rest`: the steps from this index on repeat for ever."""
     is_at_minimum: bool = False
     """Whether the steps start from the fewest replicas that the autoscalers may leave."""
+    webhooks: tuple[tuple[Ref, str], ...] = ()
+    """The configuration and name of each webhook that no pod serves in the last state."""
+
+    @property
+    def subject(self) -> Ref | None:
+        """The object whose guarantee is broken."""
+        return get_target(self.violation)[1]
 
     @property
     def identity(self) -> Identity:
         """The key that identifies the violation, also in another version of the objects."""
-        return self.event, self.violation.property, self.violation.subject
+        return self.event, self.violation.property, self.subject
 
 
 class Note(NamedTuple):
@@ -164,22 +177,36 @@ class Loss(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """The verdicts and findings of one event."""
+    """What the search has checked, found and missed in one event."""
 
     event: str
-    properties: Mapping[str, Verdict]
-    """Only the properties that could have failed. There are none if the event cannot happen; `reasons` then says why."""
+    checked: tuple[str, ...] = ()
+    """Only the properties that could have failed. There are none if the event cannot happen; a gap then says why."""
     counterexamples: tuple[Counterexample, ...] = ()
     """One for each property and subject."""
-    notes: tuple[Note, ...] = ()
-    reasons: tuple[str, ...] = ()
-    """Why properties are unknown, or why there are none."""
+    gaps: tuple[Gap, ...] = ()
+    outages: tuple[Ref, ...] = ()
+    """The Services that can lose their single pod, which is outside the claim."""
     states: int = 0
     seconds: float = 0.0
     losses: tuple[Loss, ...] = ()
     """Unless the problem is strict, `properties` only say whether anything worse can happen."""
     is_blocked: bool = False
     """Whether one group blocks an upgrade that was explored without it for the others. They may then converge otherwise."""
+
+    @property
+    def properties(self) -> dict[str, Verdict]:
+        """The verdicts of the search alone, which knows neither the risks of the input nor what the user accepts."""
+        return decide(Account([*self.checked], [example.violation for example in self.counterexamples], [*self.gaps])).properties
+
+    @property
+    def reasons(self) -> tuple[str, ...]:
+        """Why properties are unknown, or why there are none."""
+        return tuple(dict.fromkeys(gap.reason for gap in self.gaps))
+
+    def add_checks(self, names: Iterable[str], found: Iterable[Counterexample]) -> Outcome:
+        """Return the outcome with further properties that were checked, and their counterexamples."""
+        return replace(self, checked=(*self.checked, *dict.fromkeys(names)), counterexamples=(*self.counterexamples, *found))
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import explain_failing_probe
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_failing_probe
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import REPORT_POD
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, get_pod_template
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
@@ -24,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.losses import (
     find_lost_claims,
     find_tied_claims,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import PENDING, PORT_RENAMED, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.search.observation import build_objects
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -43,7 +44,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.steps.deploying import explain_unfinished_rollout
 from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import build_agenda
-from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import NOT_LEADER, explain_unready
+from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import explain_unready, is_follower
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template
@@ -66,8 +67,8 @@ PROPERTIES = {
 }
 OF_CONVERGED_STATES = ("rollout_ends", "pods_placed", "pods_ready", "spread_kept")
 """The properties that a permanently cordoned node can break, even for a workload that does not block its drain."""
-SINGLE_REPLICA = "single_replica"
-"""Replaces `available` for a Service with a single pod, whose outage is only a note."""
+SINGLE_REPLICA = "single replica"
+"""Replaces `available` for a Service with a single pod, whose outage is only a note. No invariant can have this name."""
 BITS = 20
 """The ready pods of all Services and budgets are counted in one number, with so many bits for each."""
 
@@ -77,7 +78,7 @@ def list_applicable(scope: Scope) -> list[str]:
     group = scope.group
     stages = scope.stages
     pods = [pod for workload in group.workloads if not workload.is_load for pod in scope.inventory.samples[workload]]
-    has_failing_probe = any(explain_failing_probe(dict(pod.spec)) for pod in pods)
+    has_failing_probe = any(find_failing_probe(dict(pod.spec)) for pod in pods)
     applies = {
         "available": len(stages) > 1 and bool(group.services),
         "budget_kept": len(stages) > 1 and bool(group.budgets),
@@ -117,6 +118,10 @@ def _explain_undone(state: State, number: int, ref: Ref, *, ends_rollout: bool) 
         elif due.event in ("drain", "upgrade"):
             problems["drain_ends"] = f"no pod of {ref} can be evicted"
     return problems
+
+
+def _report_unplaced(ref: Ref, fate: str, code: str = "") -> Violation:
+    return Finding("pods_placed", f"a pod of {ref} {fate}", code, (ref,))
 
 
 class PropertyChecker:
@@ -215,19 +220,21 @@ class PropertyChecker:
             rejection = next(filter(None, rejections), "")
             ref = self._group.workloads[number].ref
             ends_rollout = _must_finish_rollout(self._world.scope, self._group.workloads[number], stage)
+            unplaced = (
+                _report_unplaced(ref, f"is rejected: {rejection}") if rejection else self._find_unplaced(state, number, own)
+            )
             problems = {
                 "rollout_ends": explain_unfinished_rollout(self._world, state, number, own, rejection) if ends_rollout else "",
                 "drain_ends": f"the drain waits for ever for a pod of {ref}" if any(pod & AWAITED for pod, _ in own) else "",
-                "pods_placed": f"a pod of {ref} is rejected: {rejection}"
-                if rejection
-                else self._explain_unplaced(state, number, own),
+                "pods_placed": unplaced.message if unplaced else "",
                 "pods_ready": self._explain_never_ready(state, ref, own),
                 "spread_kept": self._explain_skew(state, ref, own, pods),
             }
             if outage:
                 problems |= _explain_undone(state, number, ref, ends_rollout=ends_rollout)
                 problems = {name: f"{message}: {outage}" for name, message in problems.items() if message}
-            yield from [Violation(name, ref, (ref,), message) for name, message in problems.items() if message]
+            codes = {unplaced.property: unplaced.code} if unplaced and not outage else {}
+            yield from [Finding(name, message, codes.get(name, ""), (ref,)) for name, message in problems.items() if message]
         yield from self._check_invariants(
             state, [invariant for invariant in self._invariants if invariant.is_eventual or not stage.events]
         )
@@ -242,7 +249,7 @@ class PropertyChecker:
         """Return the violations of Services and budgets, given what must stay healthy and the packed counters."""
         promise, counts = key
         group = self._group
-        broken = []
+        broken: list[Violation] = []
 
         def count_ready(number: int) -> int:
             return (counts >> (BITS * number)) & ((1 << BITS) - 1)
@@ -256,9 +263,11 @@ class PropertyChecker:
                 message = f"{ref} has no ready pod"
                 if is_new:
                     message += f" for its new selector {labels}"
+                code = ""
                 if (rerouting := self._world.inventory.reroutings.get(ref)) and rerouting.ports:
                     message += f" with a port named {join_with_and([port['targetPort'] for port in rerouting.ports])}"
-                broken.append(Violation(name, ref, (), message))
+                    code = PORT_RENAMED
+                broken.append(Finding(name, message, code, (ref,)))
         first = len(group.services)
         floors = {} if self._is_strict else dict(promise.floors)
         for offset, budgets in ((first, promise.budgets), (first + len(group.budgets), promise.carried_budgets)):
@@ -268,30 +277,30 @@ class PropertyChecker:
                     message = f"{ref} requires {format_count(required, 'ready pod')} and has {healthy}"
                     if offset > first:
                         message += " for its new selector"
-                    broken.append(Violation("budget_kept", ref, (), message))
+                    broken.append(Finding("budget_kept", message, objects=(ref,)))
         return broken
 
     def _check_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
         for invariant in invariants:
             self._world.effort.spend(30)
             if not invariant.holds(lambda kind: build_objects(self._world, self._reconciling, state, kind.plural)):
-                yield Violation(invariant.name, None, (), f"the invariant {invariant.name} is false")
+                yield Finding(invariant.name, f"the invariant {invariant.name} is false")
 
-    def _explain_unplaced(self, state: State, number: int, pods: Pods) -> str:
-        """Return what keeps a pod from running, or "". The losses of losses.py count last, and only with `--strict`."""
+    def _find_unplaced(self, state: State, number: int, pods: Pods) -> Violation | None:
+        """Return what keeps a pod from running. The losses of losses.py count last, and only with `--strict`."""
         world = self._world
         ref = self._group.workloads[number].ref
         claims = find_lost_claims(world, state, self._tied[number])
         lost = [(pod, slot) for pod, slot in pods if not claims.isdisjoint(world.templates.get(pod).claims)] if claims else []
-        problem = self._explain_waiting(state, ref, [entry for entry in pods if entry not in lost])
+        problem = self._find_waiting(state, ref, [entry for entry in pods if entry not in lost])
         if ref.kind == "StatefulSet":  # It creates no replacement while the old pod exists.
             lost += [(pod, slot) for pod, slot in pods if world.hosts.get_phase(state, slot) >= DEAD]
         if problem or not lost or not self._is_strict:
             return problem
         node = world.topology.names[lost[0][1]]
-        return self._explain_waiting(state, ref, lost) or f"a pod of {ref} is not replaced: it stays on the dead node {node}"
+        return self._find_waiting(state, ref, lost) or _report_unplaced(ref, f"is not replaced: it stays on the dead node {node}")
 
-    def _explain_waiting(self, state: State, ref: Ref, pods: Pods) -> str:
+    def _find_waiting(self, state: State, ref: Ref, pods: Pods) -> Violation | None:
         world = self._world
         for pod, slot in pods:
             phase = pod & PHASE
@@ -299,31 +308,35 @@ class PropertyChecker:
             if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
                 continue
             obstacles = world.templates.get_obstacles(state, pod)
+            if phase <= NOMINATED and obstacles.scheduling:
+                return _report_unplaced(ref, f"stays pending: {obstacles.scheduling.message}")
             if phase <= NOMINATED:
-                return f"a pod of {ref} stays pending" + (obstacles.scheduling and f": {obstacles.scheduling}")
+                return _report_unplaced(ref, "stays pending", PENDING)
             if phase == STARTING and obstacles.start:
-                return f"a pod of {ref} cannot start: {obstacles.start}"
+                return _report_unplaced(ref, f"cannot start: {obstacles.start.message}")
             if is_dead:
                 # `check_converged` adds an outage to every message.
                 cause = "" if world.explain_outage(state) else world.explain_no_eviction(state, slot)
-                return f"a pod of {ref} stays on the dead node {world.topology.names[slot]}" + (cause and f": {cause}")
+                return _report_unplaced(ref, f"stays on the dead node {world.topology.names[slot]}" + (cause and f": {cause}"))
             if phase == STARTING and is_attached_elsewhere(world, state, slot, pod):
-                return f"a pod of {ref} cannot start on {world.topology.names[slot]}: its volume is attached to another node"
-        return ""
+                return _report_unplaced(
+                    ref, f"cannot start on {world.topology.names[slot]}: its volume is attached to another node"
+                )
+        return None
 
     def _explain_never_ready(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
         for pod, _ in pods:
             template = world.templates.get(pod)
-            if pod & PHASE == template.final == UNREADY and (reason := explain_failing_probe(template.pod["spec"])):
-                return f"a pod of {ref} never becomes ready: {reason}"
+            if pod & PHASE == template.final == UNREADY and (probe := find_failing_probe(template.pod["spec"])):
+                return f"a pod of {ref} never becomes ready: {probe.message}"
         if not world.group.dependents:
             return ""
         for pod, slot in pods:
             reason = explain_unready(world, state, slot, pod)
             if pod & PHASE == STARTING and world.hosts.get_phase(state, slot) < DEAD:
                 reason = world.gates.find_rejection(state, REPORT_POD, world.templates.get(pod))
-            if reason and reason != NOT_LEADER:
+            if reason and not is_follower(world, state, slot, pod):
                 return f"a pod of {ref} never becomes ready: {reason}"
         return ""
 

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
@@ -40,7 +41,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     require_updates,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, explain, find_unaccepted
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, find_unaccepted, report_left_out
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.manifests.review import review
@@ -66,6 +67,13 @@ class OnlyPolicies(NoWorkload):
 
 class OnlyLeftOut(NoWorkload):
     """All pods of the manifests belong to objects that cannot be explored."""
+
+    def __init__(self, where: str, gap: Gap) -> None:
+        super().__init__(where, None, gap.reason)
+        self.gap = gap
+
+    def __reduce__(self) -> tuple[type[OnlyLeftOut], tuple[str, Gap]]:
+        return OnlyLeftOut, (self.args[0], self.gap)
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +143,7 @@ def read_inputs(
         accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
     if not any(find_pod_template(found.value) for found in new):
         if unaccepted := find_unaccepted(expansion.left_out, accepted, ""):
-            raise OnlyLeftOut(str(paths[0]), None, explain(unaccepted))
+            raise OnlyLeftOut(str(paths[0]), report_left_out(unaccepted))
         if expansion.left_out:
             raise NoWorkload(str(paths[0]), None, "all its owners of pods are accepted as left_out: omit it from the check")
         problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_describe_contents(new, decoder)}"

@@ -1,17 +1,16 @@
-"""Makes the properties `unknown` that depend on something which the search of `kubeproof manifests` cannot know.
+"""Defines the Risk: something in an object that may break properties, and that the search of manifests cannot check.
 
-A `Risk` is an unmodelled use of a field or what a change takes away (`fields`), or an object that may not exist (`resolving`).
-Unlike an owner that is `left_out`, it leaves other properties and events decided, and all violations as they are.
+It is an unmodelled use of a field or what a change takes away (`fields`), or an object that may not exist (`resolving`).
+It becomes a gap of the events and properties that depend on it, unless the user accepts it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Origin
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import NAMED_MAX, list_event_names
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
@@ -33,7 +32,7 @@ class Risk(NamedTuple):
     """Something in the object `ref` on which some properties depend in the given `events`, or in all if there are none."""
 
     ref: Ref
-    location: str
+    location: Location | None
     text: str
     key: Hashable
     """Is equal for the same risk in another version."""
@@ -44,42 +43,41 @@ class Risk(NamedTuple):
     accepted_as: str = UNMODELLED
 
     def __str__(self) -> str:
-        return f"{self.location}: {self.ref}: {self.text}"
+        where = f"{self.location.file}:{self.location.line}" if self.location else ""
+        return f"{where}: {self.ref}: {self.text}"
 
 
-def locate(origin: Origin | None, *keys: Key) -> str:
+def locate(origin: Origin | None, *keys: Key) -> Location | None:
     """Return the file and line of a field."""
-    return f"{origin.file}:{origin.find_line(*keys)}" if origin else ""
+    return Location(origin.file, origin.find_line(*keys)) if origin else None
 
 
-def make_risk(ref: Ref, location: str, text: str) -> Risk:
+def make_risk(ref: Ref, location: Location | None, text: str) -> Risk:
     """Return a risk that is the same in each version in which its text is."""
     return Risk(ref, location, text, (ref, text))
 
 
-def make_withdrawal(ref: Ref, location: str, action: str) -> Risk:
+def make_withdrawal(ref: Ref, location: Location | None, action: str) -> Risk:
     """Return the risk for what a change takes away. The `action` starts with a verb."""
     text = f"the change {action}, and nothing shows that the application still works"
     return make_risk(ref, location, text)._replace(accepted_as=WITHDRAWN)
 
 
-def weaken(outcome: Outcome, risks: Iterable[Risk]) -> Outcome:
-    """Return an outcome in which no property holds that depends on a risk. A user's invariant may depend on any."""
+def report_risks(outcome: Outcome, risks: Iterable[Risk]) -> Iterator[Gap]:
+    """Yield the gap for the risks on which an outcome depends, if there are any. A user's invariant may depend on each."""
     events = list_event_names(outcome.event)
-    properties = dict(outcome.properties)
-    invariants = properties.keys() - {*PROPERTIES, *WIRING, *HAZARDS}
+    invariants = [name for name in outcome.checked if name not in (*PROPERTIES, *WIRING, *HAZARDS)]
     relevant = []
+    names = [*invariants]
     for risk in risks:
-        if not properties or (risk.events and events.isdisjoint(risk.events)):
+        if risk.events and events.isdisjoint(risk.events):
             continue
-        affected = [name for name in risk.properties if name in properties or name == OWN_PROPERTIES.get(risk.ref.kind)]
-        if undecided := [name for name in (*affected, *invariants) if properties.get(name) is not Verdict.VIOLATED]:
-            properties |= dict.fromkeys(undecided, Verdict.UNKNOWN)
-        if undecided or affected:  # The violations may be accepted ones.
+        affected = [name for name in risk.properties if name in (*outcome.checked, OWN_PROPERTIES.get(risk.ref.kind))]
+        if affected or invariants:
             relevant.append(risk)
-    if not relevant:
-        return outcome
-    return replace(outcome, properties=properties, reasons=(*outcome.reasons, _explain(relevant)))
+            names += affected
+    if relevant:
+        yield Gap(GapKind.UNREAD, _explain(relevant), tuple(dict.fromkeys(names)), relevant[0].location)
 
 
 def _explain(risks: Sequence[Risk]) -> str:

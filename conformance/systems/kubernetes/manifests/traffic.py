@@ -8,9 +8,8 @@ manifests` reports these *hazards* as notes, or as violations if the user names 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
@@ -61,29 +60,27 @@ def note_hazards(inventory: Inventory) -> tuple[Note, ...]:
 
 
 def add_forbidden(inventory: Inventory, outcome: Outcome) -> Outcome:
-    """Return the outcome of an event with a verdict for each forbidden hazard."""
+    """Return the outcome of an event with the check of each forbidden hazard."""
     forbidden = inventory.problem.forbidden
-    if not forbidden:
-        return outcome
     found = [example for name in forbidden for example in find_counterexamples(inventory, outcome.event, name)]
-    violated = {example.violation.property for example in found}
-    verdicts = {name: Verdict.VIOLATED if name in violated else Verdict.HOLDS for name in forbidden}
-    return replace(outcome, properties={**outcome.properties, **verdicts}, counterexamples=(*outcome.counterexamples, *found))
+    return outcome.add_checks(forbidden, found)
 
 
 def find_counterexamples(inventory: Inventory, event: str, hazard: str) -> Iterator[Counterexample]:
     """Yield a counterexample without steps for each workload that has a hazard."""
     for (name, ref), service in find_hazards(inventory).items():
         if name == hazard:
-            violation = Violation(name, ref, (ref,), f"{ref} {HAZARDS[name]} ({service})")
-            yield build_static_counterexample(inventory, event, violation)
+            violation: Violation = Finding(name, f"{ref} {HAZARDS[name]} ({service})", objects=(ref,))
+            yield build_static_counterexample(inventory, event, violation, (ref,))
 
 
-def build_static_counterexample(inventory: Inventory, event: str, violation: Violation) -> Counterexample:
+def build_static_counterexample(
+    inventory: Inventory, event: str, violation: Violation, workloads: tuple[Ref, ...]
+) -> Counterexample:
     """Return the counterexample for a violation that the manifests have before any step."""
     nodes = [NodeView(node["metadata"]["name"], node["metadata"]["labels"].get(ZONE, ""), "ready") for node in inventory.nodes]
-    group = violation.workloads or (inventory.workloads[0].ref,)
-    return Counterexample(event, violation, group, Placement(tuple(nodes), ()), ())
+    group = workloads or (inventory.workloads[0].ref,)
+    return Counterexample(event, violation, workloads, group, Placement(tuple(nodes), ()), ())
 
 
 def find_serving(pod: Json, service: Json) -> dict[str, int | str | None]:

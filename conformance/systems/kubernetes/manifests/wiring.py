@@ -8,10 +8,9 @@ The conditions of autoscalers are those of pkg/controller/podautoscaler.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -39,7 +38,7 @@ class Defect(NamedTuple):
 
 
 class Check(NamedTuple):
-    """The verdict of a property for one autoscaler or Service, with the workloads behind it."""
+    """The check of a property for one autoscaler or Service, with the workloads behind it."""
 
     property: str
     subject: Ref
@@ -48,26 +47,22 @@ class Check(NamedTuple):
 
 
 def add_wiring(inventory: Inventory, outcome: Outcome) -> Outcome:
-    """Return an outcome with the verdicts of these properties, if its event applies or scales workloads."""
+    """Return an outcome with the checks of these properties, if its event applies or scales workloads."""
     stages = parse_event(outcome.event)
     if len(stages) > 1 and not any(stage.versions or "scale" in stage.events for stage in stages):
         return outcome
     # If a change takes a port away, the search has already shown how the Service loses its endpoints.
-    explained = {example.violation.subject for example in outcome.counterexamples} & inventory.reroutings.keys()
+    explained = {example.subject for example in outcome.counterexamples} & inventory.reroutings.keys()
     checks = [check for check in check_wiring(inventory) if check.subject not in explained]
-    verdicts = {check.property: Verdict.HOLDS for check in checks}
-    verdicts |= {check.property: Verdict.VIOLATED for check in checks if check.defect}
-    found = build_counterexamples(inventory, outcome.event, checks)
-    return replace(outcome, properties={**outcome.properties, **verdicts}, counterexamples=(*outcome.counterexamples, *found))
+    return outcome.add_checks([check.property for check in checks], build_counterexamples(inventory, outcome.event, checks))
 
 
 def build_counterexamples(inventory: Inventory, event: str, checks: Sequence[Check]) -> Iterator[Counterexample]:
     """Yield a counterexample for each check that has failed."""
     for name, subject, workloads, defect in checks:
         if defect:
-            yield build_static_counterexample(
-                inventory, event, Violation(name, subject, workloads, f"{subject} {defect.problem}")
-            )
+            violation: Violation = Finding(name, f"{subject} {defect.problem}", objects=(subject,), advice=defect.advice)
+            yield build_static_counterexample(inventory, event, violation, workloads)
 
 
 def check_wiring(inventory: Inventory) -> Iterator[Check]:

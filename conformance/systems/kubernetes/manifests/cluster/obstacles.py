@@ -14,16 +14,20 @@ from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, 
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
-LACKING_PORT = "which that container lacks"
-ROOT_USER = "has both runAsNonRoot and runAsUser: 0"
+
+class Obstacle(NamedTuple):
+    """What stops a pod, and what to do about it."""
+
+    message: str
+    advice: str
 
 
 class Obstacles(NamedTuple):
     """Why admission rejects a pod, why the scheduler does not bind it, and why the kubelet does not start it."""
 
-    creation: str = ""
-    scheduling: str = ""
-    start: str = ""
+    creation: Obstacle | None = None
+    scheduling: Obstacle | None = None
+    start: Obstacle | None = None
 
 
 NO_OBSTACLES = Obstacles()
@@ -35,22 +39,29 @@ def find_obstacles(missing: Iterable[Missing], workload: Ref, spec: Json) -> Obs
     A deleted claim stays while a pod uses it, but the scheduler binds no other pod that names it.
     """
     required = {*find_references(workload.namespace, spec)}
-    obstacles = Obstacles(start=_explain_root_user(spec))
+    obstacles = Obstacles(start=_find_root_user(spec))
     for removed in missing:
         if removed.reference not in required or removed.user not in (None, workload):
             continue
+        obstacle = Obstacle(removed.message, removed.advice or _advise_on_reference(removed))
         kind = removed.reference.target.kind
         if kind in SOURCES:
-            obstacles = obstacles._replace(start=removed.message)
+            obstacles = obstacles._replace(start=obstacle)
         elif kind == "PersistentVolumeClaim" or workload.kind == "Pod":  # The search starts with a bare pod already created.
-            obstacles = obstacles._replace(scheduling=removed.message)
+            obstacles = obstacles._replace(scheduling=obstacle)
         else:
-            obstacles = obstacles._replace(creation=removed.message)
+            obstacles = obstacles._replace(creation=obstacle)
     return obstacles
 
 
-def explain_failing_probe(spec: Json) -> str:
-    """Return why a probe keeps a pod from becoming ready, or "". A port's name counts only in its own container.
+def _advise_on_reference(missing: Missing) -> str:
+    if missing.class_:
+        return f"keep {missing.class_} in the new version, or give new claims a class that it has"
+    return f"keep {missing.reference} in the new version, or update the pod templates that refer to it"
+
+
+def find_failing_probe(spec: Json) -> Obstacle | None:
+    """Return why a probe keeps a pod from becoming ready, if it does. A port's name counts only in its own container.
 
     The kubelet discards the result of such a probe (pkg/kubelet/prober/worker.go), so a liveness probe restarts nothing.
     """
@@ -60,14 +71,20 @@ def explain_failing_probe(spec: Json) -> str:
             probe = container.get(field, {})
             port = (probe.get("httpGet") or probe.get("tcpSocket") or {}).get("port")
             if isinstance(port, str) and port not in names:
-                return f"the {field} of its container {container['name']} names the port {port}, {LACKING_PORT}"
-    return ""
+                return Obstacle(
+                    f"the {field} of its container {container['name']} names the port {port}, which that container lacks",
+                    "name a port of the same container in the probe, or give the port as a number",
+                )
+    return None
 
 
-def _explain_root_user(spec: Json) -> str:
-    """Return why the kubelet refuses to create a container (verifyRunAsNonRoot in pkg/kubelet/kuberuntime), or ""."""
+def _find_root_user(spec: Json) -> Obstacle | None:
+    """Return why the kubelet refuses to create a container (verifyRunAsNonRoot in pkg/kubelet/kuberuntime), if it does."""
     for container in (*spec.get("initContainers", ()), *spec["containers"]):
         context = spec.get("securityContext", {}) | container.get("securityContext", {})
         if context.get("runAsNonRoot") and context.get("runAsUser") == 0:
-            return f"its container {container['name']} {ROOT_USER}"
-    return ""
+            return Obstacle(
+                f"its container {container['name']} has both runAsNonRoot and runAsUser: 0",
+                "give the container another runAsUser, or runAsNonRoot: false",
+            )
+    return None

@@ -1,6 +1,6 @@
 """Finds the objects that the search does not read, but that cannot be applied as they are written.
 
-These are risks, and not invalid input: without `--release` the cluster may be an old one, and a tool may yet fill in placeholders.
+These are risks, and not invalid input: without `--release` the cluster may be old, and a tool may yet fill in placeholders.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, versions
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
@@ -49,7 +50,7 @@ def find_rejections(version: AppVersion, deployer: Deployer, decoder: Decoder) -
                 _validate(server, decoder, ref, manifest)
             except InvalidInput as error:
                 file, line, problem = error.args
-                yield make_risk(ref, f"{file}:{line}", f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}")
+                yield make_risk(ref, Location(file, line or 1), f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}")
 
 
 def _explain(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> str:

@@ -7,67 +7,49 @@ too. Unlike the patches of `remedies`, it is only text, and is not verified by a
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory, find_autoscaler_limits
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import LACKING_PORT, ROOT_USER
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import find_autoscaler_limits
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_ending, format_ref
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Violation
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing, Problem
-from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING, check_wiring
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import PORT_RENAMED, Counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 
 
 def advise_on_change(counterexample: Counterexample, problem: Problem) -> Iterator[str]:
     """Yield what to keep of the deployed version. It is not explored, since most of these causes are in no explored object."""
     violation = counterexample.violation
-    if violation.property in WIRING:
-        checks = check_wiring(Inventory(problem))
-        yield from [check.defect.advice for check in checks if check.defect and check.subject == violation.subject]
-    causes = "\n".join([violation.message, *describe_ending(counterexample)])
-    if LACKING_PORT in causes:
-        yield "name a port of the same container in the probe, or give the port as a number"
-    if ROOT_USER in causes:
-        yield "give the container another runAsUser, or runAsNonRoot: false"
-    for missing in problem.change.missing:
-        # The look-ahead keeps a message about `config` from matching one about `config-2`.
-        if re.search(rf"{re.escape(missing.message)}(?![\w/-]|\.\w)", causes):
-            yield missing.advice or _advise_on_reference(missing)
+    if violation.advice:
+        yield violation.advice
+    yield from (obstacle.advice for obstacle in violation.evidence)
     if not applies_change(counterexample.event):
         return
     if violation.property == "budget_kept":
-        yield from _advise_on_resets(violation, problem)
-        yield from _advise_on_scaling(violation, problem)
+        yield from _advise_on_resets(counterexample, problem)
+        yield from _advise_on_scaling(counterexample, problem)
     elif violation.property == "available":
-        yield from _advise_on_service(violation, problem)
+        yield from _advise_on_service(counterexample, problem)
 
 
-def _advise_on_reference(missing: Missing) -> str:
-    if missing.class_:
-        return f"keep {missing.class_} in the new version, or give new claims a class that it has"
-    return f"keep {missing.reference} in the new version, or update the pod templates that refer to it"
-
-
-def _advise_on_resets(violation: Violation, problem: Problem) -> Iterator[str]:
+def _advise_on_resets(counterexample: Counterexample, problem: Problem) -> Iterator[str]:
     limits = find_autoscaler_limits(problem.objects)
     for ref, replicas in problem.change.resets:
-        if ref in violation.workloads and replicas < limits[ref][0]:
+        if ref in counterexample.workloads and replicas < limits[ref][0]:
             yield (
                 f"keep replicas in {format_ref(ref)}, at {limits[ref][0]} or more: the change sets it to {replicas}. "
                 "To leave it to the autoscaler, first remove it with `kubectl apply edit-last-applied`"
             )
 
 
-def _advise_on_scaling(violation: Violation, problem: Problem) -> Iterator[str]:
+def _advise_on_scaling(counterexample: Counterexample, problem: Problem) -> Iterator[str]:
     """Yield advice if the change leaves a budget fewer replicas than it requires, as it does by omitting the field."""
     old = {make_ref(value): value.get("spec", {}) for value in problem.old or ()}
     new = {make_ref(value): value.get("spec", {}) for value in problem.objects}
-    required = new[violation.subject].get("minAvailable") if violation.subject in new else None
-    replicas = {ref: new[ref].get("replicas", 0) for ref in violation.workloads if ref in new}
+    required = new[counterexample.subject].get("minAvailable") if counterexample.subject in new else None
+    replicas = {ref: new[ref].get("replicas", 0) for ref in counterexample.workloads if ref in new}
     if not isinstance(required, int) or sum(replicas.values()) >= required:
         return
     for ref, after in replicas.items():
@@ -76,15 +58,15 @@ def _advise_on_scaling(violation: Violation, problem: Problem) -> Iterator[str]:
             yield f"keep replicas: {before} in {format_ref(ref)}, which the change scales down to {after}, or lower minAvailable"
 
 
-def _advise_on_service(violation: Violation, problem: Problem) -> Iterator[str]:
+def _advise_on_service(counterexample: Counterexample, problem: Problem) -> Iterator[str]:
     old = {make_ref(value): value for value in problem.old or ()}
     new = {make_ref(value): value for value in problem.objects}
-    service = violation.subject
+    service = counterexample.subject
     if service is None or service not in old or service not in new:
         return
-    if " with a port named " in violation.message:
+    if counterexample.violation.code == PORT_RENAMED:
         yield f"keep the deployed name of the port in the pods and in {format_ref(service)}, or give its targetPort as a number"
-    for ref in violation.workloads:
+    for ref in counterexample.workloads:
         if ref not in old or ref not in new or not _selects(old[service], old[ref]):
             continue
         if not (_selects(new[service], old[ref]) and _selects(new[service], new[ref])):

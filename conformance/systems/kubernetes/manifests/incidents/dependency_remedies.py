@@ -7,7 +7,6 @@ manifests` recommends it.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
@@ -18,17 +17,15 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.patches.merge import merged
 
-_WEBHOOK = re.compile(r"the webhook (\S+) of (\S+) (\S+) waits for")
 Objects = Mapping[Ref, Json]
 
 
 def propose_dependency_remedies(counterexample: Counterexample, objects: Objects) -> Iterator[Remedy]:
     """Yield changes that let a workload proceed without the pods that it waits for, or that keep those pods."""
-    rejections = [found for write in counterexample.blocked if (found := _WEBHOOK.search(write.detail))]
-    for name, kind, configuration in dict.fromkeys([rejection.groups() for rejection in rejections]):
-        if (ref := Ref(kind, "", configuration)) in objects:
+    for ref, name in counterexample.webhooks:
+        if counterexample.blocked and ref in objects:
             yield from _propose_for_webhook(counterexample, objects, ref, name)
-    for ref in counterexample.violation.workloads:
+    for ref in counterexample.workloads:
         template = objects.get(ref, {}).get("spec", {}).get("template")
         if template and (needs := find_needs(objects[ref], template)) != NO_NEEDS:
             yield from _propose_for_needs(counterexample, objects, ref, needs)
@@ -102,9 +99,9 @@ def _propose_for_leader(counterexample: Counterexample, ref: Ref, value: Json) -
 def _propose_for_backends(counterexample: Counterexample, objects: Objects, service: Ref) -> Iterator[Remedy]:
     """Yield the remedies that would keep a needed Service available, as if its outage were the violation."""
     backends = _find_backends(counterexample, objects, service)
-    violation = replace(counterexample.violation, property="available", subject=service, workloads=backends)
+    violation = counterexample.violation._replace(property="available", objects=(service,))
     if backends:
-        yield from propose_remedies(replace(counterexample, violation=violation), objects)
+        yield from propose_remedies(replace(counterexample, violation=violation, workloads=backends), objects)
 
 
 def _find_backends(counterexample: Counterexample, objects: Objects, service: Ref) -> tuple[Ref, ...]:

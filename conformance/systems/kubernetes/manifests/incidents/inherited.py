@@ -4,8 +4,8 @@ A pull request should not fail for problems that it did not introduce. A violati
 the same object in the same event in the deployed version. Two shortcuts avoid most of the work: the change is evidently the
 cause, or nothing that the search has read has changed. For the remaining violations, the deployed version is explored.
 
-Only a counterexample excuses a violation, and only a finished search shows that it is new. Any other is *undecided*, and makes
-its property `unknown`.
+Only a counterexample excuses a violation, and only a finished search shows that it is new. Any other is *undecided*, and is
+a gap of its property.
 """
 
 from __future__ import annotations
@@ -31,8 +31,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.world import Clust
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.workers.executor import Executor
 
-REASON = "the deployed version has it, too"
-UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
 OF_GROUPS = (
     *KINDS,
     "ControllerRevision",
@@ -52,24 +50,11 @@ class Inheritance:
     inherited: set[Identity] = field(default_factory=set)
     undecided: set[Identity] = field(default_factory=set)
 
-    def decide(self, identity: Identity, *, is_inherited: bool) -> None:
+    def record(self, identity: Identity, *, is_inherited: bool) -> None:
         """Record whether the deployed version has a violation."""
         self.undecided.discard(identity)
         if is_inherited:
             self.inherited.add(identity)
-
-    def withhold_undecided(self, outcome: Outcome) -> Outcome:
-        """Return an outcome in which the undecided violations are only reasons for `unknown`."""
-        withheld = [example.violation for example in outcome.counterexamples if example.identity in self.undecided]
-        kept = [example for example in outcome.counterexamples if example.identity not in self.undecided]
-        unknown = {violation.property for violation in withheld} - {example.violation.property for example in kept}
-        reasons = [f"{violation.message}, which may not be new: {UNFINISHED}" for violation in withheld]
-        return replace(
-            outcome,
-            properties={**outcome.properties, **dict.fromkeys(unknown, Verdict.UNKNOWN)},
-            counterexamples=tuple(kept),
-            reasons=(*outcome.reasons, *reasons),
-        )
 
 
 def find_inherited(
@@ -84,16 +69,16 @@ def find_inherited(
         for example in counterexamples:
             limits.check()
             if comparison.is_caused_by_change(example):
-                inheritance.decide(example.identity, is_inherited=False)
+                inheritance.record(example.identity, is_inherited=False)
             elif comparison.is_unchanged(example):
-                inheritance.decide(example.identity, is_inherited=True)
+                inheritance.record(example.identity, is_inherited=True)
             elif not comparison.find_predecessors(example):
-                inheritance.decide(example.identity, is_inherited=False)
+                inheritance.record(example.identity, is_inherited=False)
         # Most violations are found long before a search could finish.
         for effort in FIRST_EFFORT, None:
             doubtful = [example for example in counterexamples if example.identity in inheritance.undecided]
             for identity, is_inherited in comparison.search_deployed(doubtful, limits, executor, effort):
-                inheritance.decide(identity, is_inherited=is_inherited)
+                inheritance.record(identity, is_inherited=is_inherited)
     return inheritance
 
 
@@ -119,14 +104,16 @@ class _Comparison:
     def is_caused_by_change(self, counterexample: Counterexample) -> bool:
         """Return whether the change breaks the objects of a violation in a way that no version has by itself."""
         inventory = self._during.inventory
-        violation = counterexample.violation
-        if applies_change(counterexample.event) and violation.subject in (*inventory.reroutings, *inventory.former_selectors):
+        if applies_change(counterexample.event) and counterexample.subject in (
+            *inventory.reroutings,
+            *inventory.former_selectors,
+        ):
             return True
         missing = [entry for entry in self._problem.change.missing if entry not in self._deployed.change.missing]
         if not missing:
             return False
         for workload in inventory.workloads:
-            if workload.ref not in violation.workloads:
+            if workload.ref not in counterexample.workloads:
                 continue
             claims = [make_ref(inventory.storage.claims[number].object) for number in list_claims(inventory, workload)]
             if any(removed.reference.target in claims and removed.user in (None, workload.ref) for removed in missing):
@@ -167,7 +154,7 @@ class _Comparison:
 
 def _is_decided(outcome: Outcome, name: str) -> bool:
     """Whether an outcome has all violations of a property. The wiring needs no search, nor does an event that cannot happen."""
-    is_finished = not outcome.reasons or not outcome.properties
+    is_finished = not outcome.gaps or not outcome.checked
     return is_finished or name in WIRING or outcome.properties.get(name) is Verdict.HOLDS
 
 

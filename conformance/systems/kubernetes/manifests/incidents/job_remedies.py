@@ -11,10 +11,9 @@ from collections.abc import Iterator, Mapping
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import NAME_LABELS, derive_job_pod_labels, find_selecting
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_ending, format_ref
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
-from kubeproof.conformance.systems.kubernetes.manifests.search.narration import ATTACHED
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.patches.merge import merged
@@ -28,10 +27,12 @@ def propose_job_remedies(counterexample: Counterexample, objects: Mapping[Ref, J
 
 def _follow_volume(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
     """Yield an affinity to each workload that may hold the volume for which a Job waits."""
-    job = counterexample.violation.subject
+    job = counterexample.subject
     if job is None or job.kind not in ("Job", "CronJob") or job not in objects:
         return
-    if not any(ATTACHED in text for text in describe_ending(counterexample)):
+    last = counterexample.steps[-1].placement if counterexample.steps else counterexample.start
+    is_stuck = any(pod.workload == job and pod.phase == "starting" and pod.message for pod in last.pods)
+    if not is_stuck or counterexample.violation.evidence:  # Without an obstacle, only a volume keeps a pod from starting.
         return
     for ref in counterexample.group:
         if ref.kind in ROLLING and ref in objects:

@@ -52,13 +52,13 @@ def describe_incident(counterexample: Counterexample, places: Sequence[Place]) -
     start, steps = _skip_installation(counterexample)
     placements = [start, *[step.placement for step in steps]]
     texts = [*map(narrate_step, steps)]
-    first = _describe_start(start, violation.workloads, is_at_minimum=counterexample.is_at_minimum)
+    first = _describe_start(start, counterexample.workloads, is_at_minimum=counterexample.is_at_minimum)
     last = [*describe_ending(counterexample)]
     story = [*filter(None, [first]), *number_sentences(texts), *last]
     return ManifestViolation(
         property=violation.property,
         message=violation.message,
-        object=format_ref(violation.subject) if violation.subject else None,
+        object=format_ref(counterexample.subject) if counterexample.subject else None,
         file=places[0].file if places else None,
         line=places[0].line if places else None,
         places=[*places],
@@ -205,7 +205,7 @@ def describe_ending(counterexample: Counterexample) -> Iterator[str]:
     if counterexample.loop is not None:
         yield f"the last {format_count(len(steps) - counterexample.loop, 'step')} can repeat forever"
     yield from dict.fromkeys(map(_describe_happening, counterexample.blocked))
-    workloads = counterexample.violation.workloads
+    workloads = counterexample.workloads
     waiting: dict[str, list[str]] = {}
     for pod in last.pods:
         if pod.message and pod.phase == "unready":  # It may be what the concerned pods wait for.

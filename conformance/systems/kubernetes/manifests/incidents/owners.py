@@ -58,7 +58,9 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
         return pattern.sub(lambda found: names[found[0]], value) if isinstance(value, str) else value
 
     # Any text of the result may name a stand-in, so all strings are rewritten in its JSON form.
-    return replace(result, message=rename(result.message), details=msgspec.convert(rename(dict(details)), ManifestsDetails))
+    details = msgspec.convert(rename(dict(details)), ManifestsDetails)
+    gaps = tuple([gap._replace(reason=rename(gap.reason)) for gap in result.gaps])
+    return replace(result, message=rename(result.message), details=details, gaps=gaps)
 
 
 def _translate_fixes(violation: ManifestViolation, stand_ins: Sequence[StandIn]) -> ManifestViolation:

@@ -70,7 +70,7 @@ class _Case:
         self.writes = [write for step in steps if step.stage != INSTALL for write in step.writes]
         self.verbs = {write.verb for write in self.writes}
         self.last = steps[-1].placement if steps else counterexample.start
-        concerned = counterexample.violation.workloads or counterexample.group
+        concerned = counterexample.workloads or counterexample.group
         self.workloads = [ref for ref in concerned if "template" in objects.get(ref, {}).get("spec", {})][:WORKLOADS_MAX]
 
     def propose_for_lost_pods(self) -> Iterator[Remedy]:
@@ -95,7 +95,7 @@ class _Case:
             yield from (remedy._replace(drawback=drawback) for remedy in self._add_replica(ref))
         if topology_key == ZONE and len({node.zone for node in self.last.nodes}) < 3:
             yield self._add_zone()
-        if (budget := self.counterexample.violation.subject) and budget.kind == BUDGET:
+        if (budget := self.counterexample.subject) and budget.kind == BUDGET:
             yield from self._allow_one_disruption(budget)
 
     def propose_for_stuck_pods(self) -> Iterator[Remedy]:

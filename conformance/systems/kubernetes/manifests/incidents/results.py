@@ -1,19 +1,19 @@
 """Explores one application, and builds the `Result` that `kubeproof manifests` prints for each event.
 
-`check_manifests` runs the `exploration`, and sets aside the violations that the user has accepted or that the deployed version
-already had. Each remaining one gets its source lines, a narrative, suggested fixes and, with `--out`, a Run file. A property
-whose violation was excused is reported as not checked, never as `holds`.
+`check_manifests` runs the `exploration`, and has the account of each event (`accounts`) decided. Each violation without an excuse
+gets its source lines, a narrative, suggested fixes and, with `--out`, a Run file.
 """
 
 from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
 
+from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.evidence import EvidenceDetails
 from kubeproof.conformance.run.details.manifests import (
     AcceptedViolation,
@@ -26,11 +26,11 @@ from kubeproof.conformance.run.details.manifests import (
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import REASON, find_inherited
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import build_account, find_user_reason, list_concerned
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import find_inherited
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
     abbreviate_names,
     describe_incident,
@@ -39,12 +39,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives imp
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
-from kubeproof.conformance.systems.kubernetes.manifests.risks import weaken
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -83,7 +80,7 @@ def check_manifests(
     is_compared = problem.old is not None and (only_new or not events)
     own_limits = limits.share(NEW_VERSION_SHARE) if is_compared else limits
     exploration = explore(problem, chosen, own_limits, executor=executor or InProcess(), progress=progress)
-    outcomes = [outcome for outcome in exploration.outcomes if events or outcome.properties] or [*exploration.outcomes]
+    outcomes = [outcome for outcome in exploration.outcomes if events or outcome.checked] or [*exploration.outcomes]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     chart = inputs.application.chart if inputs.application else None
     notes = [note for outcome in outcomes for note in _list_notes(outcome, problem)]
@@ -96,30 +93,21 @@ def check_manifests(
     )
     compared = [outcome for outcome in outcomes if only_new or not (events or applies_change(outcome.event))]
     counterexamples = [example for outcome in compared for example in outcome.counterexamples]
-    unaccepted = [example for example in counterexamples if _find_user_reason(inputs, example) is None]
+    unaccepted = [example for example in counterexamples if find_user_reason(inputs, example) is None]
     inheritance = find_inherited(problem, inputs.former_change, unaccepted, limits, executor)
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     reporter = _Reporter(
         subject,
         inputs,
         problem,
-        inheritance.inherited,
         out,
         Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest else None,
     )
-    restricted = [inheritance.withhold_undecided(_restrict(outcome, inputs, only_new=only_new)) for outcome in outcomes]
-    return [name_owners(reporter.build_result(outcome, basis), inputs.stand_ins) for outcome in restricted]
-
-
-def _restrict(outcome: Outcome, inputs: Inputs, *, only_new: bool) -> Outcome:
-    """Return an outcome that claims nothing about omitted owners and risks, unless they are accepted or, if asked, inherited."""
-    inherited = inputs.inherited if only_new else ()
-    excused = [Acceptance(LEFT_OUT, REASON, None, *owner.ref) for owner in inputs.left_out if owner.ref in inherited]
-    risks = [risk for risk in inputs.risks if risk.key not in inherited]
-    risks = [
-        risk for risk in risks if risk.target or not inputs.find_acceptance_reason(risk.accepted_as, outcome.event, [risk.ref])
-    ]
-    return weaken(restrict(outcome, inputs.left_out, inputs.stand_ins, (*inputs.accepted, *excused)), risks)
+    results = []
+    for outcome in outcomes:
+        account = build_account(outcome, inputs, inheritance, only_new=only_new)
+        results.append(name_owners(reporter.build_result(outcome, account, basis), inputs.stand_ins))
+    return results
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,49 +117,42 @@ class _Reporter:
     subject: str
     inputs: Inputs
     problem: Problem
-    inherited: Collection[Identity]
     out: str | None
     adviser: Adviser | None
 
-    def build_result(self, outcome: Outcome, basis: ManifestsDetails) -> Result:
+    def build_result(self, outcome: Outcome, account: Account, basis: ManifestsDetails) -> Result:
         """Return the result of one event. `basis` has the fields that are the same for all events."""
         started = time.perf_counter()
-        reasons = [(example, self._find_acceptance_reason(example)) for example in outcome.counterexamples]
-        accepted = [self._report_accepted(example.violation, reason) for example, reason in reasons if reason is not None]
-        remaining = [example for example, reason in reasons if reason is None]
-        violations = [self._report_violation(example, number) for number, example in enumerate(remaining, 1)]
-        properties, not_judged = _settle_verdicts(outcome, violations, accepted)
-        verdict, message = _summarize(outcome, properties, violations, accepted)
-        details = basis | EvidenceDetails(properties=properties, not_judged=not_judged, line=None, evidence=[])
+        decision = decide(account)
+        examples: dict[object, Counterexample] = {
+            (example.violation.property, *example.violation.objects): example for example in outcome.counterexamples
+        }
+        violations: list[ManifestViolation] = []
+        accepted = []
+        for finding in account.findings:
+            example = examples[finding.property, *finding.objects]
+            if finding.excuse:
+                accepted.append(_report_accepted(example, finding.excuse.effect))
+            else:
+                violations.append(self._report_violation(example, len(violations) + 1))
+        details = basis | EvidenceDetails(line=None, evidence=[])
         details.event = outcome.event
         details.distinct = outcome.states
-        details.complete = bool(outcome.properties) and not outcome.reasons
-        details.reasons = [*outcome.reasons]
+        details.complete = bool(outcome.checked) and not account.gaps
+        details.reasons = [*dict.fromkeys(gap.reason for gap in account.gaps)]
         details.violations = violations
         details.suggestions = collect_suggestions(violations)
         details.accepted_violations = accepted
-        violated = None
         if violations:
             first = violations[0]
-            violated = first.property
             details.counterexample = first.counterexample or None
             details.line = first.line
             details.evidence = first.evidence
         seconds = outcome.seconds + time.perf_counter() - started
-        return Result(self.subject, KIND, verdict, violated, message, seconds, details)
-
-    def _find_acceptance_reason(self, counterexample: Counterexample) -> str | None:
-        reason = _find_user_reason(self.inputs, counterexample)
-        if reason is None and counterexample.identity in self.inherited:
-            return REASON
-        return reason
-
-    def _report_accepted(self, violation: Violation, reason: str) -> AcceptedViolation:
-        subject = format_ref(violation.subject) if violation.subject else None
-        return AcceptedViolation(violation.property, subject, violation.message, reason)
+        return decision.make_result(self.subject, KIND, details, message=_summarize(decision, len(accepted)), seconds=seconds)
 
     def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
-        places = self._locate(counterexample.violation)
+        places = self._locate(counterexample)
         run = None
         if self.out is not None and number <= RUNS_MAX:
             run = str(Path(self.out, self._name_run_file(counterexample)))
@@ -180,7 +161,7 @@ class _Reporter:
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
                 runs.write(file, source, problem, counterexample, places)
         advice = self.adviser.suggest(counterexample, self._format_location) if self.adviser else Advice([])
-        if is_installed_at_minimum(self.problem, counterexample.event, counterexample.violation.workloads):
+        if is_installed_at_minimum(self.problem, counterexample.event, counterexample.workloads):
             counterexample = replace(counterexample, is_at_minimum=True)
         violation = describe_incident(counterexample, places)
         violation.counterexample = run
@@ -191,69 +172,40 @@ class _Reporter:
 
     def _name_run_file(self, counterexample: Counterexample) -> str:
         """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""
-        violation = counterexample.violation
-        words = f"{counterexample.event}-{violation.property}-{violation.subject.name if violation.subject else 'invariant'}"
-        digest = crc32(repr((self.subject, words, violation.subject)).encode())
+        event, name, ref = counterexample.identity
+        words = f"{event}-{name}-{ref.name if ref else 'invariant'}"
+        digest = crc32(repr((self.subject, words, ref)).encode())
         return f"{re.sub(r'[^A-Za-z0-9_+-]', '-', words)[:100]}-{digest:08x}.ndjson"
 
-    def _locate(self, violation: Violation) -> list[Place]:
+    def _locate(self, counterexample: Counterexample) -> list[Place]:
         """Return where the workloads, and the guarantee that they break, are written."""
-        origins = [(ref, self.inputs.origins[ref]) for ref in _list_concerned(violation) if ref in self.inputs.origins]
+        origins = [(ref, self.inputs.origins[ref]) for ref in list_concerned(counterexample) if ref in self.inputs.origins]
         places = [Place(format_ref(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
-        own = [invariant for invariant in self.problem.invariants if invariant.name == violation.property]
+        own = [invariant for invariant in self.problem.invariants if invariant.name == counterexample.violation.property]
         return places + [Place(f"invariant {invariant.name}", invariant.file, invariant.line) for invariant in own]
 
     def _format_location(self, ref: Ref) -> str:
         return str(self.inputs.origins.get(ref) or format_ref(ref))
 
 
-def _find_user_reason(inputs: Inputs, counterexample: Counterexample) -> str | None:
-    violation = counterexample.violation
-    return inputs.find_acceptance_reason(violation.property, counterexample.event, _list_concerned(violation))
+def _report_accepted(example: Counterexample, reason: str) -> AcceptedViolation:
+    subject = format_ref(example.subject) if example.subject else None
+    return AcceptedViolation(example.violation.property, subject, example.violation.message, reason)
 
 
 def _list_notes(outcome: Outcome, problem: Problem) -> list[Note]:
     losses = () if problem.strict else outcome.losses
-    return [*[Note(loss.subject, f"{loss.subject} {loss.reason}") for loss in losses], *outcome.notes]
+    notes = [Note(loss.subject, f"{loss.subject} {loss.reason}") for loss in losses]
+    return notes + [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outcome.outages]
 
 
-def _list_concerned(violation: Violation) -> list[Ref]:
-    return [*dict.fromkeys([*violation.workloads, *filter(None, [violation.subject])])]
-
-
-def _settle_verdicts(
-    outcome: Outcome, violations: list[ManifestViolation], accepted: list[AcceptedViolation]
-) -> tuple[dict[str, Verdict], dict[str, str]]:
-    """Return the verdicts of the properties, and the reasons of those without one. What is excused never `holds`."""
-    properties = dict(outcome.properties)
-    not_judged = {}
-    for excused in accepted:
-        if all(excused.property != other.property for other in violations):
-            properties.pop(excused.property, None)
-            not_judged[excused.property] = f"its violation is accepted: {excused.reason}"
-    for loss in outcome.losses:
-        if properties.get(loss.property) is Verdict.HOLDS:
-            del properties[loss.property]
-            not_judged[loss.property] = "it fails only by the losses in the notes, which --strict makes violations"
-    if outcome.is_blocked:
-        for name in OF_CONVERGED_STATES:
-            if properties.get(name) is Verdict.HOLDS:
-                del properties[name]
-                not_judged[name] = "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
-    unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
-    return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
-
-
-def _summarize(
-    outcome: Outcome, properties: dict[str, Verdict], violations: list[ManifestViolation], accepted: list[AcceptedViolation]
-) -> tuple[Verdict, str]:
-    if violations:
-        more = f" (and {format_count(len(violations) - 1, 'other violation')})" if len(violations) > 1 else ""
-        return Verdict.VIOLATED, violations[0].message + more
-    if outcome.reasons or Verdict.UNKNOWN in properties.values() or not properties:
-        return Verdict.UNKNOWN, "; ".join(outcome.reasons) or "no property was checked"
-    known = f"; {format_count(len(accepted), 'violation')} accepted" if accepted else ""
-    return Verdict.HOLDS, f"{join_with_and(properties)} {'holds' if len(properties) == 1 else 'hold'}{known}"
+def _summarize(decision: Decision, accepted: int) -> str:
+    if len(decision.violations) > 1:
+        return f"{decision.explain()} (and {format_count(len(decision.violations) - 1, 'other violation')})"
+    if decision.verdict is not Verdict.HOLDS:
+        return decision.explain()
+    known = f"; {format_count(accepted, 'violation')} accepted" if accepted else ""
+    return f"{join_with_and(decision.properties)} {'holds' if len(decision.properties) == 1 else 'hold'}{known}"
 
 
 def _format_notes(notes: Iterable[Note]) -> list[str]:

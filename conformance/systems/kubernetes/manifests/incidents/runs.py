@@ -106,7 +106,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
     options = _Options(
         counterexample.event,
         violation.property,
-        violation.subject,
+        counterexample.subject,
         counterexample.group,
         problem.single_replicas,
         problem.scores,

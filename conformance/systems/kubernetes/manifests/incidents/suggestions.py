@@ -124,7 +124,7 @@ class Adviser:
         violation = counterexample.violation
         if self._problem.strict:
             for loss in self._asked[counterexample.event].losses:
-                if (loss.property, loss.subject) == (violation.property, violation.subject):
+                if (loss.property, loss.subject) == (violation.property, counterexample.subject):
                     return f"{format_ref(loss.subject)} {loss.reason}"
         if failures:
             return f"of {format_count(len(failures), 'change')} explored, none is enough; {failures[0]}"
@@ -170,7 +170,7 @@ class Adviser:
     def _verify(self, counterexample: Counterexample, changes: Changes, *, is_likely: bool) -> Counterexample | bool:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
         group = _find_affected(counterexample, changes)
-        target = _identify(counterexample)
+        target = counterexample.identity
         others = [event for event in self._events if event != counterexample.event]
         for event in (counterexample.event, *others):
             try:
@@ -185,11 +185,10 @@ class Adviser:
                     return False
                 continue
             before = self._asked.get(event) or self._explore_changed({}, group, event)
-            tolerated = {*map(_identify, before.counterexamples)} - {target}
-            if new := next((found for found in after.counterexamples if _identify(found) not in tolerated), None):
+            tolerated = {found.identity for found in before.counterexamples} - {target}
+            if new := next((found for found in after.counterexamples if found.identity not in tolerated), None):
                 return new
-            is_open = Verdict.UNKNOWN in after.properties.values() or bool(after.reasons)
-            if is_open and (event == counterexample.event or not before.reasons):
+            if after.gaps and (event == counterexample.event or not before.gaps):
                 return False
         return True
 
@@ -220,9 +219,7 @@ class Adviser:
         documents = [*self._format_patches(changes, place_of)]
         events = self._events if chosen[-1].objects else self._asked
         finished = [
-            event
-            for event in events
-            if not self._explore_changed(changes, _find_affected(counterexample, changes), event).reasons
+            event for event in events if not self._explore_changed(changes, _find_affected(counterexample, changes), event).gaps
         ]
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
         whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
@@ -311,18 +308,14 @@ def _is_fixed(counterexample: Counterexample, outcome: Outcome, changes: Changes
     violation = counterexample.violation
     if violation.property == "pods_ready" or (violation.property, counterexample.event) == ("rollout_ends", "install"):
         return True
-    return violation.property in outcome.properties or (violation.property == "spread_kept" and violation.subject in changes)
+    return violation.property in outcome.checked or (violation.property == "spread_kept" and counterexample.subject in changes)
 
 
 def _is_excused(counterexample: Counterexample, before: Outcome, after: Outcome) -> bool:
     """Return whether a change has only made the violation unavoidable, as a fourth replica in three zones does."""
     violation = counterexample.violation
     new = [(loss.property, loss.subject) for loss in after.losses if loss not in before.losses]
-    return (violation.property, violation.subject) in new
-
-
-def _identify(counterexample: Counterexample) -> tuple[str, str, Ref | None]:
-    return counterexample.event, counterexample.violation.property, counterexample.violation.subject
+    return (violation.property, counterexample.subject) in new
 
 
 def _rank(remedy: Remedy) -> float:

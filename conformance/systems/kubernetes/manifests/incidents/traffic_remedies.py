@@ -31,7 +31,7 @@ SLEEP_S = 5
 def propose_traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
     """Yield changes that remove a hazard for the first Service that has it."""
     hazard = counterexample.violation.property
-    ref = counterexample.violation.workloads[0]
+    ref = counterexample.workloads[0]
     template = find_pod_template(objects[ref]) or {}
     services = [value for value in objects.values() if value["kind"] == "Service"]
     for service in find_selecting(services, ref.namespace, _get_pod_labels(objects[ref])):

@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import li
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, INSTALLED
 from kubeproof.conformance.systems.kubernetes.manifests.losses import count_survivors, find_tied_claims, waits_for_dead_pods
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Target
 from kubeproof.conformance.systems.kubernetes.manifests.search.replicas import (
     Generation,
     Installation,
@@ -29,7 +30,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.search.replicas import (
     create_generation,
     split_by_label,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     CORDONED,
@@ -137,7 +137,7 @@ class Bounds:
         floors = [(number, floor) for number, required in budgets if floor < required]
         return Promise(self._template.services, (), tuple(budgets), floors=tuple(floors))
 
-    def find_suspects(self) -> Iterator[Finding]:
+    def find_suspects(self) -> Iterator[Target]:
         """Yield the possible violations that no argument rules out."""
         group = self._world.group
         ref = group.workloads[0].ref

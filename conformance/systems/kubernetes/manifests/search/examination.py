@@ -18,15 +18,16 @@ from dataclasses import dataclass
 from math import inf
 from time import process_time
 
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import REPLICAS_MAX
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import build_counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.losses import list_losses
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Loss
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Loss, Target
 from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, list_applicable
 from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import find_bounds
-from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding, Search
+from kubeproof.conformance.systems.kubernetes.manifests.search.search import Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Promise
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
@@ -63,6 +64,8 @@ class Examination:
     seconds: float = 0.0
     kept: frozenset[Ref] = frozenset()
     """The Services, shared with other groups, for which this one always has a ready pod."""
+    gap_kind: GapKind = GapKind.LIMIT
+    """Why it is unfinished, if it is."""
 
 
 def examine(
@@ -87,8 +90,8 @@ class _Examiner:
         self._began = process_time()
         self._depth = scope.first_depth
         self._searches: list[Search] = []
-        self._focus: list[Finding] = [("available", service) for service in services]
-        self._suspects: Collection[Finding] | None = self._focus or None
+        self._focus: list[Target] = [("available", service) for service in services]
+        self._suspects: Collection[Target] | None = self._focus or None
         """The findings that are still possible, or None while nothing has been ruled out."""
         self._promises: Collection[Promise] | None = None
         """Every `Promise` with which a stage can start, or None while these are not all known."""
@@ -109,19 +112,18 @@ class _Examiner:
         paths = self._real.findings.paths if self._real else {}
         counterexamples: list[Counterexample] = []
         unreported = set()
-        for finding in filter(self._is_reported, paths):
+        for target in filter(self._is_reported, paths):
             assert self._real is not None
             try:
-                counterexamples.append(build_counterexample(self._real, event, finding, paths[finding]))
+                counterexamples.append(build_counterexample(self._real, event, target, paths[target]))
             except LimitReached:
                 limit = limit or "a limit was reached while a counterexample was written"
-                unreported.add(finding[0])
-        outages = {
-            subject: None
-            for search in self._searches[-1:]
-            for name, subject in search.findings.paths
-            if name == SINGLE_REPLICA and subject
-        }
+                unreported.add(target[0])
+        # A search for the suspects alone stops at the last of them, maybe before it comes to an outage.
+        searches = [search for search in self._searches if search.findings.is_complete] or self._searches
+        outages = [
+            subject for search in searches[-1:] for name, subject in search.findings.paths if name == SINGLE_REPLICA and subject
+        ]
         checked = self._list_checked(outages)
         doubts = self._doubts
         if self._suspects is None:
@@ -158,10 +160,10 @@ class _Examiner:
     def _get_promises(self) -> list[Promise]:
         return [promise for search in self._searches for promise in search.findings.promises]
 
-    def _is_reported(self, finding: Finding) -> bool:
+    def _is_reported(self, target: Target) -> bool:
         if self._focus:
-            return finding in self._focus
-        name, subject = finding
+            return target in self._focus
+        name, subject = target
         return name != SINGLE_REPLICA and subject not in self._scope.group.shared
 
     def _search(self) -> None:
@@ -184,7 +186,7 @@ class _Examiner:
         if search.findings.is_complete:
             self._suspect(search.findings.paths, search.findings.promises)
 
-    def _suspect(self, findings: Collection[Finding], promises: Collection[Promise]) -> None:
+    def _suspect(self, findings: Collection[Target], promises: Collection[Promise]) -> None:
         """Note that nothing but these findings can occur."""
         self._suspects = [*filter(self._is_reported, findings)]
         self._promises = promises

@@ -9,12 +9,12 @@ computes the key by which a replay recognizes a step. `counterexamples` drives i
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 from zlib import crc32
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import explain_failing_probe
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import Obstacle, find_failing_probe
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
     NodePhase,
     NodeView,
@@ -51,7 +51,6 @@ POD_PHASES: tuple[PodPhase, ...] = (
     "pending", "nominated", "starting", "unready", "ready", "ready", "terminating", "terminating", "completed",
 )  # fmt: skip
 NODE_PHASES: tuple[NodePhase, ...] = ("ready", "draining", "draining", "cordoned", "dead", "unreachable")
-ATTACHED = "its volume is attached to another node"
 EXPLAINED_MAX = 10
 
 
@@ -131,6 +130,26 @@ class Narration:
             if rejection := reconciling.find_rejection(state, reconcile):
                 yield Write("reject_create", world.group.workloads[reconcile.workload].ref, detail=rejection)
 
+    def list_obstacles(self, reconciling: Reconciling, workloads: Collection[Ref]) -> Iterator[Obstacle]:
+        """Yield what stops the pods of some workloads, and those for which they may wait: unready and rejected ones."""
+        world = self._world
+        for _, pod, _ in self._pods:
+            is_own = world.group.workloads[world.templates.get(pod).workload].ref in workloads
+            if (is_own or pod & PHASE == UNREADY) and (obstacle := self._find_obstacle(pod)):
+                yield obstacle
+        for reconcile in reconciling.generate_reconciles(self.state, world.hosts.list_pods(self.state)):
+            yield from reconciling.list_obstacles(self.state, reconcile)
+
+    def _find_obstacle(self, pod: int) -> Obstacle | None:
+        templates = self._world.templates
+        if pod & PHASE <= NOMINATED:
+            return templates.get_obstacles(self.state, pod).scheduling
+        if pod & PHASE == STARTING:
+            return templates.get_obstacles(self.state, pod).start
+        if pod & PHASE == UNREADY:
+            return find_failing_probe(templates.get(pod).pod["spec"])
+        return None
+
     def _explain_uncounted(self, pod: int) -> str:
         """Return why a pod's only budget has no status, if a Job is the cause. The API server's message does not say so."""
         world = self._world
@@ -155,19 +174,18 @@ class Narration:
         template = world.templates.get(pod)
         phase = pod & PHASE
         message = ""
-        obstacles = world.templates.get_obstacles(self.state, pod)
-        if phase <= NOMINATED:
-            message = obstacles.scheduling or compute_outlook(world, self.state, slot, pod)[0].message
-        elif phase == STARTING and obstacles.start:
-            message = obstacles.start
+        if obstacle := self._find_obstacle(pod):
+            message = obstacle.message
+        elif phase <= NOMINATED:
+            message = compute_outlook(world, self.state, slot, pod)[0].message
         elif (
             phase == STARTING
             and world.hosts.get_phase(self.state, slot) < DEAD
             and is_attached_elsewhere(world, self.state, slot, pod)
         ):
-            message = ATTACHED
+            message = "its volume is attached to another node"
         elif phase == UNREADY:
-            message = explain_unready(world, self.state, slot, pod) or explain_failing_probe(template.pod["spec"])
+            message = explain_unready(world, self.state, slot, pod)
         node = world.topology.names[slot] if phase >= NOMINATED and slot != NOWHERE else ""
         return PodView(name, world.group.workloads[template.workload].ref, node, POD_PHASES[phase], template.revision, message)
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Exhausted
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Target, Violation, get_target
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PropertyChecker
 from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import RandomWalker, Walker, list_directed
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, Promise, State
@@ -24,11 +24,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.steps.moves import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import build_initial_state
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
-Finding = tuple[str, Ref | None]
-"""A property, and the object for which it fails."""
-LIVELOCK: Finding = "comes_to_rest", None
+LIVELOCK: Target = "comes_to_rest", None
 Path = list[list[State | Move]]
 """For each stage its first state, followed by the canonical states of a search or by the moves of a walk."""
 WALK_STEPS = 40
@@ -39,7 +36,7 @@ WALK_STEPS = 40
 class Findings:
     """What the searches of a world have found so far."""
 
-    paths: dict[Finding, Path] = field(default_factory=dict)
+    paths: dict[Target, Path] = field(default_factory=dict)
     promises: set[Promise] = field(default_factory=set)
     is_complete: bool = False
     states: int = 0
@@ -103,11 +100,11 @@ class Search:
             return [*always, *self.judge.check_converged(state, self.stages[stage])]
         return always
 
-    def has_found(self, wanted: Collection[Finding] | None) -> bool:
+    def has_found(self, wanted: Collection[Target] | None) -> bool:
         """Whether nothing is left to look for. If `wanted` is None, that takes a complete search."""
-        return self.findings.is_complete or (wanted is not None and all(finding in self.findings.paths for finding in wanted))
+        return self.findings.is_complete or (wanted is not None and all(target in self.findings.paths for target in wanted))
 
-    def search_breadth_first(self, wanted: Collection[Finding] | None) -> None:
+    def search_breadth_first(self, wanted: Collection[Target] | None) -> None:
         """Continue the breadth-first search until it is complete, or has found all that is `wanted`. Raises Exhausted."""
         while not self.has_found(wanted):
             stage = len(self._graphs) - 1
@@ -121,19 +118,19 @@ class Search:
                 self._record_livelock(graph)
                 self._add_next_stage(graph)
 
-    def walk_directed(self, wanted: Collection[Finding] | None) -> None:
+    def walk_directed(self, wanted: Collection[Target] | None) -> None:
         """Take the directed walks that have not been taken, until all is found. Raises Exhausted."""
         while self._directed and not self.has_found(wanted):
             self.findings.states += self._walk(self._directed[0](), wanted)
             del self._directed[0]
 
-    def walk(self, wanted: Collection[Finding] | None) -> None:
+    def walk(self, wanted: Collection[Target] | None) -> None:
         """Take directed walks, then random ones, until all is found. Raises Exhausted."""
         self.walk_directed(wanted)
         while not self.has_found(wanted):
             self._walk(RandomWalker(self.world, self._random), wanted)
 
-    def _walk(self, walker: Walker, wanted: Collection[Finding] | None) -> int:
+    def _walk(self, walker: Walker, wanted: Collection[Target] | None) -> int:
         """Walk through all stages, and return the number of steps."""
         state = self.first
         path: Path = []
@@ -159,11 +156,11 @@ class Search:
     def _note(self, violations: Iterable[Violation], path: Path) -> None:
         """Record the path to each violation, unless one that is as short is known."""
         for violation in violations:
-            known = self.findings.paths.get((violation.property, violation.subject))
+            known = self.findings.paths.get(get_target(violation))
             if known is None or sum(map(len, known)) > sum(map(len, path)):
-                self.findings.paths[violation.property, violation.subject] = [[*states] for states in path]
+                self.findings.paths[get_target(violation)] = [[*states] for states in path]
 
-    def _expand(self, stage: int, graph: _Graph, wanted: Collection[Finding] | None) -> None:
+    def _expand(self, stage: int, graph: _Graph, wanted: Collection[Target] | None) -> None:
         necessary = self.moves[stage].list_necessary
         canonical = self.world.topology.canonicalize
         paths = self.findings.paths
@@ -174,7 +171,7 @@ class Search:
             # Pods of other groups might prevent an uncertain move, so the cluster may also stay as it is.
             has_converged = not any(move.is_certain for move in moves)
             violations = self.find_violations(stage, state, is_at_rest=has_converged)
-            new = [violation for violation in violations if (violation.property, violation.subject) not in paths]
+            new = [violation for violation in violations if get_target(violation) not in paths]
             for move in moves:
                 graph.sources.append(number)
                 graph.targets.append(graph.intern(canonical(move.state), number))

@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     PodChange,
     State,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import NOT_LEADER, explain_unready
+from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import is_follower
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import get_template_digest
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
@@ -150,7 +150,7 @@ def explain_unfinished_rollout(world: World, state: State, number: int, pods: Po
     done = [
         pod
         for pod, slot in pods
-        if pod & PHASE == AVAILABLE or explain_unready(world, state, slot, pod) == NOT_LEADER
+        if pod & PHASE == AVAILABLE or is_follower(world, state, slot, pod)
         if world.hosts.get_phase(state, slot) < DEAD
     ]
     new = sum(world.templates.get(pod).source == source for pod in done)

@@ -24,8 +24,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 RUNNING = (UNREADY, READY, AVAILABLE)
-NOT_LEADER = "only the leader is, and no other pod can lead while that one runs"
-"""The reason why a follower is not ready. Unlike the other reasons, it is no violation."""
 
 
 def find_probe_move(world: World, state: State, node: int, pod: int) -> Move | None:
@@ -50,6 +48,11 @@ def explain_unready(world: World, state: State, slot: int, pod: int) -> str:
     return _find_unmet(world, state, pod)
 
 
+def is_follower(world: World, state: State, slot: int, pod: int) -> bool:
+    """Return whether a pod is unready only because another one is leader, which is no violation."""
+    return _lacks_lead(world, state, pod) and _is_probed(world, state, slot, pod) and not _find_awaited(world, state, pod)
+
+
 def _is_probed(world: World, state: State, slot: int, pod: int) -> bool:
     template = world.templates.get(pod)
     return (
@@ -62,11 +65,28 @@ def _is_probed(world: World, state: State, slot: int, pod: int) -> bool:
 
 def _find_unmet(world: World, state: State, pod: int) -> str:
     """Return the first need of a pod that is not met, in words, or ""."""
+    if awaited := _find_awaited(world, state, pod):
+        return awaited
+    return "only the leader is, and no other pod can lead while that one runs" if _lacks_lead(world, state, pod) else ""
+
+
+def _lacks_lead(world: World, state: State, pod: int) -> bool:
+    template = world.templates.get(pod)
+    if pod & PHASE != UNREADY or not template.needs.is_leader_only:
+        return False
+    members = _find_members(world, state, template.workload)
+    return any(member & PHASE != UNREADY and world.templates.get(member).needs.is_leader_only for member in members)
+
+
+def _find_awaited(world: World, state: State, pod: int) -> str:
+    """Return the Service or the quorum that a pod waits for, in words, or ""."""
     template = world.templates.get(pod)
     needs = template.needs
     for service in needs.services:
         if world.endpoints.is_down(state, service):
             return f"it waits for a ready pod of {service}"
+    if not needs.quorum:
+        return ""
     members = _find_members(world, state, template.workload)
     quorum = needs.quorum
     if quorum == MAJORITY:
@@ -75,8 +95,7 @@ def _find_unmet(world: World, state: State, pod: int) -> str:
     if len(members) < quorum:
         ref = world.group.workloads[template.workload].ref
         return f"it waits for a quorum of {quorum}, and {ref} runs {format_count(len(members), 'pod')}"
-    has_leader = any(member & PHASE != UNREADY and world.templates.get(member).needs.is_leader_only for member in members)
-    return NOT_LEADER if needs.is_leader_only and has_leader and pod & PHASE == UNREADY else ""
+    return ""
 
 
 def _find_members(world: World, state: State, workload: int) -> list[int]:

@@ -12,6 +12,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain, product
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import Obstacle
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import CREATE_POD
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
@@ -150,10 +151,14 @@ class Reconciling:
 
     def find_rejection(self, state: State, reconcile: Reconcile) -> str:
         """Return why admission rejects a pod of a reconcile, or ""."""
-        plan = reconcile.plan
-        first_choice = [operation for tie in plan.ties for operation in tie.options[: tie.size]]
-        _, rejection = self.admit(state, reconcile, [*plan.operations, *first_choice])
+        _, rejection = self.admit(state, reconcile, _choose_first(reconcile))
         return rejection
+
+    def list_obstacles(self, state: State, reconcile: Reconcile) -> Iterator[Obstacle]:
+        """Yield what the pods that a reconcile creates lack for their admission."""
+        for operation in _choose_first(reconcile):
+            if isinstance(operation, Creation) and (obstacle := self._templates.get_obstacles(state, operation.pod).creation):
+                yield obstacle
 
     def perform(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> Move | None:
         """Return the move that performs these operations, or None if they change nothing or too many pods are terminating."""
@@ -258,7 +263,8 @@ class Reconciling:
             rejection = template.rejection or (
                 world.quota_rejections[operation.pod, tuple(sorted(present))] if is_limited else ""
             )
-            rejection = self._templates.get_obstacles(state, operation.pod).creation or rejection
+            if obstacle := self._templates.get_obstacles(state, operation.pod).creation:
+                rejection = obstacle.message
             if template.node_name and template.node_name not in world.topology.number:
                 rejection = f"its nodeName {template.node_name} is not among the nodes"
             rejection = rejection or world.gates.find_rejection(state, CREATE_POD, template)
@@ -304,3 +310,9 @@ def _select(classes: Sequence[Sequence[Operation]], size: int) -> Iterator[list[
         for count in range(min(size, len(members)), max(1, size - spare) - 1, -1):
             for rest in _select(classes[index + 1 :], size - count):
                 yield [*members[:count], *rest]
+
+
+def _choose_first(reconcile: Reconcile) -> list[Operation]:
+    """Return the operations of a reconcile that takes the first options of each tie."""
+    plan = reconcile.plan
+    return [*plan.operations, *[operation for tie in plan.ties for operation in tie.options[: tie.size]]]

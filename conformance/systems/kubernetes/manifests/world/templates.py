@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import Nee
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import (
     NO_OBSTACLES,
     Obstacles,
-    explain_failing_probe,
+    find_failing_probe,
     find_obstacles,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, get_pod_template
@@ -255,7 +255,7 @@ def _predict_final_phase(pod: PodInfo) -> int:
     behaviours = [behaviour(container["image"]) for container in pod.spec["containers"]]
     if not all(container.starts for container in behaviours):
         return STARTING
-    if explain_failing_probe(dict(pod.spec)):
+    if find_failing_probe(dict(pod.spec)):
         return UNREADY
     return AVAILABLE if all(container.is_ready for container in behaviours) and NEVER_READY not in pod.annotations else UNREADY
 

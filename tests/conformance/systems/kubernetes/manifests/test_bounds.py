@@ -108,7 +108,7 @@ def test_each_default_event_is_decided_for_many_replicas(kind, rules, budget, ex
         assert (failed, outcome.reasons) == (expected.get(outcome.event, set()), ()), outcome.event
         for found in outcome.counterexamples:
             keys = [step.key for step in found.steps]
-            assert walk(problem, found.event, found.group, keys, found.violation.property, found.violation.subject)
+            assert walk(problem, found.event, found.group, keys, found.violation.property, found.subject)
 
 
 def test_bounds_tell_an_unavoidable_loss_from_a_greater_one():

@@ -36,7 +36,7 @@ def outcome(problem: Problem | Sequence[Json], event: str) -> Outcome:
     for each in found.counterexamples:
         keys = [step.key for step in each.steps]
         start = derive_problem(problem, event, is_at_minimum=each.is_at_minimum)
-        again = walk(start, event, each.group, keys, each.violation.property, each.violation.subject)
+        again = walk(start, event, each.group, keys, each.violation.property, each.subject)
         assert again is not None
         assert (again.violation, again.steps[-1:]) == (each.violation, each.steps[-1:])
     return found
@@ -136,7 +136,7 @@ def test_a_failure_and_its_twin(objects: Callable[[bool], list[Json]], event: st
 
 def test_each_possible_victim_is_tried() -> None:
     found = outcome(victims(True), "rollout").counterexamples
-    assert {each.violation.subject.name for each in found if each.violation.property == "budget_kept"} == {"a", "b"}
+    assert {each.subject.name for each in found if each.violation.property == "budget_kept"} == {"a", "b"}
 
 
 def test_a_stale_scheduler_breaks_a_spread_constraint() -> None:
@@ -182,7 +182,7 @@ def test_the_change_from_a_deployed_version() -> None:
 def test_a_single_replica_is_a_note_unless_asked_for() -> None:
     objects = (*b.nodes(2), b.workload("web", 1), b.service("web"))
     found = outcome(objects, "drain")
-    assert ("available" in found.properties, [each.subject.name for each in found.notes]) == (False, ["web"])
+    assert ("available" in found.properties, [each.name for each in found.outages]) == (False, ["web"])
     assert outcome(Problem(objects, single_replicas=True), "drain").properties["available"] == "violated"
 
 
@@ -268,7 +268,7 @@ def test_an_event_that_cannot_happen_has_no_verdict() -> None:
 def test_a_step_that_is_not_possible_does_not_replay() -> None:
     (found,) = outcome(dump(True), "node_loss").counterexamples
     with pytest.raises(Diverged, match="step 1"):
-        walk(Problem(tuple(dump(True))), "drain", found.group, [found.steps[0].key], "available", found.violation.subject)
+        walk(Problem(tuple(dump(True))), "drain", found.group, [found.steps[0].key], "available", found.subject)
 
 
 def test_other_processes_find_the_same() -> None:

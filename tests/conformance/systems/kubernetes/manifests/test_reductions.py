@@ -43,7 +43,7 @@ def random_problem(random: Random) -> Problem:
 def findings(problem: Problem, event: str, reductions: Reductions, omitted=()) -> object:
     """The verdicts and what fails, or None if the search is too large."""
     (outcome,) = explore(problem, [event], reductions=reductions, effort=100_000).outcomes
-    failures = {(each.violation.property, each.violation.subject) for each in outcome.counterexamples}
+    failures = {(each.violation.property, each.subject) for each in outcome.counterexamples}
     verdicts = {name: verdict for name, verdict in outcome.properties.items() if name not in omitted}
     return None if "unknown" in verdicts.values() else (verdicts, {each for each in failures if each[0] not in omitted})
 

@@ -1,0 +1,94 @@
+"""Makes the Account of one event, from which all its verdicts follow.
+
+The search knows only the objects that it has explored. This module adds what the input leaves open, what the user accepts, and
+what the deployed version already had. A property that was observed to fail never holds: if no violation counts, it is outside
+the claim, and reported as not checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterator, Sequence
+
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import accept
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import Inheritance
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import depends_on, find_unaccepted, report_left_out
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES
+from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.risks import report_risks
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+
+ACCEPTED = "accepted"
+INHERITED = "inherited"
+REASON = "the deployed version has it, too"
+UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
+
+
+def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool) -> Account:
+    """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
+    account = Account([*outcome.checked], gaps=[*outcome.gaps], outside=dict(_list_outside(outcome)))
+    if not outcome.checked:
+        return account
+    left_out = [owner for owner in inputs.left_out if depends_on(outcome.event, owner)]
+    account.gaps += _list_input_gaps(outcome, inputs, left_out, inputs.inherited if only_new else ())
+    inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
+    for example in outcome.counterexamples:
+        violation = _excuse(example, inputs, inheritance)
+        name = violation.property
+        if not inexact.isdisjoint(example.workloads):
+            account.outside[name] = "it fails for an owner of pods that is only roughly modelled"
+        elif example.identity in inheritance.undecided:
+            account.gaps.append(Gap(GapKind.UNSETTLED, f"{violation.message}, which may not be new: {UNFINISHED}", (name,)))
+        else:
+            account.findings.append(violation)
+            if violation.excuse:
+                account.outside[name] = f"its violation is accepted: {violation.excuse.effect}"
+    return account
+
+
+def find_user_reason(inputs: Inputs, example: Counterexample) -> str | None:
+    """Return why the user accepts a violation, or None if no acceptance fits its event, property and objects."""
+    return inputs.find_acceptance_reason(example.violation.property, example.event, list_concerned(example))
+
+
+def list_concerned(example: Counterexample) -> list[Ref]:
+    """Return the workloads of a violation, and the object whose guarantee they break."""
+    return [*dict.fromkeys([*example.workloads, *example.violation.objects])]
+
+
+def _excuse(example: Counterexample, inputs: Inputs, inheritance: Inheritance) -> Violation:
+    if (reason := find_user_reason(inputs, example)) is not None:
+        return accept(example.violation, ACCEPTED, reason)
+    if example.identity in inheritance.inherited:
+        return accept(example.violation, INHERITED, REASON)
+    return example.violation
+
+
+def _list_input_gaps(
+    outcome: Outcome, inputs: Inputs, left_out: Sequence[LeftOut], inherited: Collection[Hashable]
+) -> Iterator[Gap]:
+    """Yield the gaps for the omitted owners and the risks that are neither accepted nor inherited."""
+    owners = [owner for owner in left_out if owner.ref not in inherited]
+    if unaccepted := find_unaccepted(owners, inputs.accepted, outcome.event):
+        yield report_left_out(unaccepted)._replace(properties=outcome.checked)
+    risks = [risk for risk in inputs.risks if risk.key not in inherited]
+    risks = [
+        risk for risk in risks if risk.target or not inputs.find_acceptance_reason(risk.accepted_as, outcome.event, [risk.ref])
+    ]
+    yield from report_risks(outcome, risks)
+
+
+def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
+    """Yield the properties of which the search guarantees only a part, each with the reason."""
+    if outcome.is_blocked:
+        for name in OF_CONVERGED_STATES:
+            if name in outcome.checked:
+                yield name, "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
+    if outcome.outages:
+        yield "available", "it fails only for the single pods in the notes, which --single-replicas makes violations"
+    for loss in outcome.losses:
+        if loss.property in outcome.checked:
+            yield loss.property, "it fails only by the losses in the notes, which --strict makes violations"
