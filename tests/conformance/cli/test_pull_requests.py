@@ -367,6 +367,26 @@ def test_argo_cd_must_be_able_to_sync(files, text):
     assert text in results[0]["message"]
 
 
+@pytest.mark.parametrize(
+    "refused",
+    [{"argo/project.yaml": make_project(sourceRepos=[])}, LARGE, {"argo/web.yaml": make_shop("other")}],
+    ids=["project", "size", "namespace"],
+)
+def test_a_refusal_is_accepted_only_by_name_and_hides_no_violation(refused):
+    def verify_accepting(name):
+        entry = f'\naccept = [{{ property = "left_out", object = "application/{name}", reason = "known" }}]'
+        write({"kubeproof.toml": configure()["kubeproof.toml"] + entry})
+        return [*verify().values()]
+
+    owners = {"argo/web.yaml": make_shop(), "argo/project.yaml": make_project(), "argo/shop.yaml": make("Namespace", "shop")}
+    commit(owners | {"web/web.yaml": BOTH})
+    write(refused)
+    assert verify_accepting("*") == verify_accepting("other") == ["unknown"]
+    assert verify_accepting("web") == ["holds"]
+    write({"web/web.yaml": SINGLE})
+    assert verify_accepting("*") == verify_accepting("web") == ["violated"]
+
+
 @pytest.mark.parametrize(("name", "verdicts"), [("web", []), ("wbe", ["unknown"])])
 def test_a_new_health_check_must_lead_somewhere(name, verdicts):
     commit({"flux/web.yaml": make_kustomization("web"), "web/web.yaml": BOTH})

@@ -21,7 +21,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import (
     BY_RESOURCE,
@@ -74,6 +74,7 @@ class Application:
     """The Services of all rendered applications in its cluster."""
     error: InvalidInput | None = None
     """Why it could not be rendered."""
+    refusals: tuple[Refusal, ...] = ()
     sources: tuple[Path, ...] = ()
     """The files and folders from which its owner renders it."""
     definition: tuple[Manifest, ...] = ()
@@ -114,7 +115,7 @@ class Application:
     def may_have_pods(self) -> bool:
         """Whether it may have something to explore, as far as its files tell without rendering them."""
         if self.manifests is not None:
-            return bool(self.error) or any(has_pods(manifest.value) for manifest in self.manifests)
+            return bool(self.error or self.refusals) or any(has_pods(manifest.value) for manifest in self.manifests)
         if self.chart:
             return True
         files = [*self.files]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Literal, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+
 
 class Deployer(NamedTuple):
     """How an application is applied. A HelmRelease of Flux is applied by `helm`."""
@@ -12,3 +14,13 @@ class Deployer(NamedTuple):
     waits: bool
     """Whether it waits until the workloads are ready, before it runs the hooks that follow them."""
     runs_hooks: bool = True
+
+
+class Refusal(NamedTuple):
+    """Why a deployer may not apply an application. Unlike an error, it leaves the objects to be explored."""
+
+    cause: Ref
+    """The project that forbids it, or the object that is too large or absent."""
+    file: str
+    line: int | None
+    problem: str

@@ -23,6 +23,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import find_checkout
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, read_manifests
@@ -82,7 +83,7 @@ class Base:
         versions: Versions = []
         awaited = {ref for old in candidates for ref in old.application.absent_dependencies}
         for found in _keep_lent_objects(applications, candidates):
-            application = _require_dependencies(found, awaited)
+            application = replace(found, refusals=(*found.refusals, *_find_absent(found, awaited)))
             new = _render(application, settings, limits)
             # An entry that the pull request adds may name what the base has deployed already.
             old = _match(new, candidates, names) or _match(new, self._render_entry(settings, limits), names)
@@ -224,15 +225,14 @@ def _keep_lent_objects(applications: Sequence[Application], former: Sequence[_Re
         yield replace(application, neighbours=(*application.neighbours, *lent))
 
 
-def _require_dependencies(application: Application, awaited: Collection[Ref]) -> Application:
-    """Return an application with an error if it needs an absent object, unless the base has `awaited` that already."""
-    absent = [ref for ref in application.absent_dependencies if ref not in awaited]
-    if not absent or not application.owner:
-        return application
-    origin = application.owner.origin
-    problem = f"it needs {absent[0]}, which the repository does not deploy; correct that name, add the object"
-    named = [keys for keys, value in walk(application.owner.value["spec"]) if value == absent[0].name]
-    return replace(application, error=Unavailable(origin.file, origin.find_line("spec", *next(iter(named), ())), problem))
+def _find_absent(application: Application, awaited: Collection[Ref]) -> Iterator[Refusal]:
+    """Yield a refusal for each absent object that an application needs, unless the base has `awaited` that already."""
+    owner = application.owner
+    for ref in application.absent_dependencies:
+        if owner and ref not in awaited:
+            problem = f"it needs {ref}, which the repository does not deploy; correct that name, add the object"
+            named = next((keys for keys, value in walk(owner.value["spec"]) if value == ref.name), ())
+            yield Refusal(ref, owner.origin.file, owner.origin.find_line("spec", *named), problem)
 
 
 def _render(application: Application, settings: Settings, limits: Limits) -> _Rendering:
@@ -255,8 +255,8 @@ def _render(application: Application, settings: Settings, limits: Limits) -> _Re
 
 
 def _describe_target(application: Application) -> object:
-    """Return where and how the objects of an application are applied."""
-    return application.namespace, application.deployer, application.unscaled
+    """Return whether, where and how the objects of an application are applied."""
+    return application.namespace, application.deployer, application.unscaled, [refusal.cause for refusal in application.refusals]
 
 
 def _omit_unaffected(new: Application, old: Application) -> tuple[Application, Application]:

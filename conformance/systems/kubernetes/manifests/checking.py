@@ -18,7 +18,7 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -27,9 +27,7 @@ from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
@@ -40,7 +38,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     LEFT_OUT,
     PSEUDO_PROPERTIES,
     Acceptance,
-    read_annotations,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.base import Base, read_change
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
@@ -48,7 +45,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import parse_even
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import find_unaccepted
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import report_application, report_refusals
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import (
@@ -166,19 +163,22 @@ def _check_application(
     base: Base | None,
 ) -> list[Result]:
     started = time.perf_counter()
+    refusals = [*report_refusals(application, accepted)]
     try:
         read = partial(read_application, settings, limits, invariants, accepted)
         inputs = read_change(read, application, old) if base and old else read(application, old)
     except Unavailable as error:
-        return [
-            report_gap(
-                subject, KIND, Gap(GapKind.UNREAD, _explain_unavailable(application, error, accepted), place=error.args[:2])
-            )
-        ]
+        if gaps := [*refusals, *report_application(application, GapKind.UNREAD, error, accepted)]:
+            return [_report_unexplored(subject, gaps)]
+        raise NoWorkload(*error.args) from None
     except LimitReached as limit:
         return [_report_limit(subject, limit, started)]
     except OnlyLeftOut as error:
-        return [report_gap(subject, KIND, error.gap)]
+        return [_report_unexplored(subject, [*refusals, error.gap])]
+    except NoWorkload:
+        if refusals:
+            return [_report_unexplored(subject, refusals)]
+        raise
     except InvalidInput as error:
         raise _advise_values(application, error) from None
     for acceptance in inputs.accepted:
@@ -208,7 +208,7 @@ def _check_application(
     try:
         results = check_manifests(
             subject,
-            inputs,
+            replace(inputs, gaps=tuple(refusals)),
             problem,
             events,
             limits,
@@ -226,17 +226,6 @@ def _check_application(
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
     return point_at_changes(results, inputs, base.folder if base else None)
-
-
-def _explain_unavailable(application: Application, error: Unavailable, accepted: Sequence[Acceptance]) -> str:
-    """Return why an application is not rendered. Raises NoWorkload if the user accepts that, and InvalidInput."""
-    if owner := application.owner:
-        ref = refer_to(owner)
-        accepted = [*accepted, *read_annotations(ref, owner.origin, owner.metadata.get("annotations"))]
-        if not find_unaccepted([LeftOut(ref, owner.origin, "")], accepted, ""):
-            raise NoWorkload(*error.args)
-        return f"{error}, or accept `{LEFT_OUT}` for {ref.kind.lower()}/{ref.name}"
-    return str(error)
 
 
 def _create_finder(
@@ -273,6 +262,10 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
     if chart is None or chart.values or chart.inline or not Path(where).is_relative_to(Path(chart.folder, "templates")):
         return error
     return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")
+
+
+def _report_unexplored(subject: str, gaps: list[Gap]) -> Result:
+    return decide(Account(gaps=gaps)).make_summary(subject, KIND)
 
 
 def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:

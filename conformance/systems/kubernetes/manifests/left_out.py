@@ -1,4 +1,4 @@
-"""Reports the owners of pods that could not be explored.
+"""Reports the owners of pods that could not be explored, and the applications that are not rendered or not applied.
 
 A custom resource may create pods through an operator that kubeproof does not know, or that a built-in workload (its *stand-in*)
 imitates only roughly. A pass would then be a false guarantee. So each event that depends on it gets a gap, which
@@ -8,11 +8,14 @@ tells the user how to accept the omission (`accepted`).
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, LEFT_OUT, Acceptance
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, LEFT_OUT, Acceptance, read_annotations
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
 
@@ -42,6 +45,28 @@ def report_left_out(left_out: Sequence[LeftOut]) -> Gap:
     )
     places = [(owner.origin.file, owner.origin.line) for owner in owners if owner.origin]
     return Gap(GapKind.UNREAD, reason, place=next(iter(places), None))
+
+
+def report_refusals(application: Application, accepted: Sequence[Acceptance]) -> Iterator[Gap]:
+    """Yield a gap for each refusal by the deployer, unless the user accepts this very application. Raises InvalidInput."""
+    # A pattern is written for what cannot be rendered, such as remote charts, and must not let a broken sync pass.
+    named = [acceptance for acceptance in accepted if acceptance.name]
+    for _, file, line, problem in application.refusals:
+        yield from report_application(application, GapKind.UNSETTLED, InvalidInput(file, line, problem), named)
+
+
+def report_application(
+    application: Application, kind: GapKind, error: InvalidInput, accepted: Sequence[Acceptance]
+) -> Iterator[Gap]:
+    """Yield the gap for an error of a whole application, unless the user accepts that for its owner. Raises InvalidInput."""
+    reason = str(error)
+    if owner := application.owner:
+        ref = refer_to(owner)
+        accepted = [*accepted, *read_annotations(ref, owner.origin, owner.metadata.get("annotations"))]
+        if any(acceptance.covers(LEFT_OUT, "", [ref]) for acceptance in accepted):
+            return
+        reason += f", or accept `{LEFT_OUT}` for {ref.kind.lower()}/{ref.name}"
+    yield Gap(kind, reason, place=(error.args[0], error.line))
 
 
 def describe(left_out: LeftOut) -> str:

@@ -99,6 +99,8 @@ class Inputs:
     inherited: Collection[Hashable] = ()
     """The keys of the risks, and the owners that are left out, which the deployed version has equally."""
     has_invented_nodes: bool = False
+    gaps: tuple[Gap, ...] = ()
+    """The gaps that all events have."""
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""

@@ -19,7 +19,7 @@ from msgspec import Struct
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, SUFFIXES, get_mapping
@@ -152,21 +152,22 @@ def build_application(build: Build) -> None:
     build.manifests = [*latest.values()]
     if options := [option for option in spec.sync_policy.sync_options if option in ("Force=true", "Prune=false")]:
         build.annotate("argocd.argoproj.io/sync-options", ",".join(options))
-    _require_applicable(build, spec.sync_policy.sync_options)
+    build.refusals += _find_oversized(build, spec.sync_policy.sync_options)
     # Without this option, ignoreDifferences only decides when a sync starts, which then applies all fields.
     if spec.ignore_differences and "RespectIgnoreDifferences=true" in spec.sync_policy.sync_options:
         build.unscaled = frozenset(_find_unscaled(build, spec.ignore_differences))
         build.assumptions.append("the fields in ignoreDifferences have their written values, except for autoscaled replicas")
 
 
-def _require_applicable(build: Build, options: Sequence[str]) -> None:
-    """Raise Unavailable for an object that does not fit into the annotation in which a client-side apply repeats it."""
+def _find_oversized(build: Build, options: Sequence[str]) -> Iterator[Refusal]:
+    """Yield a refusal for each object that does not fit into the annotation in which a client-side apply repeats it."""
     for manifest in build.manifests:
         own = str(get_mapping(manifest.metadata, "annotations").get("argocd.argoproj.io/sync-options"))
         if any(option in options or option in own for option in ("ServerSideApply=true", "Replace=true")):
             continue
         if len(msgspec.json.encode(manifest.value)) > ANNOTATIONS_MAX:
-            raise build.make_unavailable(f"{manifest} is too large for a client-side apply; add the option ServerSideApply=true")
+            problem = f"{manifest} is too large for a client-side apply; add the option ServerSideApply=true"
+            yield Refusal(refer_to(manifest, build.namespace), *build.location, problem)
 
 
 def _find_unscaled(build: Build, rules: Sequence[_IgnoredDifference]) -> Iterator[Ref]:

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import is_manifest
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, ChartStore, Unavailable, list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, name_repository
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import read_parts
@@ -66,6 +66,7 @@ class Build:
     sources: list[Path] = field(default_factory=list)
     definition: list[Manifest] = field(default_factory=list)
     assumptions: list[str] = field(default_factory=list)
+    refusals: list[Refusal] = field(default_factory=list)
     omissions: list[tuple[Path, InvalidInput]] = field(default_factory=list)
     """The kustomizations below its folder that cannot be built, each with the reason."""
     chart: Chart | None = None

@@ -258,6 +258,7 @@ class _Cluster:
             owner=owner,
             manifests=self._apply(build.manifests, build.namespace, lineage),
             error=error,
+            refusals=tuple(build.refusals),
             sources=tuple(build.sources),
             definition=(owner, *build.definition),
             upstream=tuple(path for parent in parents for path in (Path(parent.owner.origin.file), *parent.sources)),

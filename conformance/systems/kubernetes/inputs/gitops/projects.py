@@ -10,7 +10,7 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import IN_CLUSTER
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied
@@ -22,7 +22,7 @@ IS_NAMESPACED = {(kind.group, kind.name): kind.namespaced for kind in KINDS}
 
 
 def check_project(application: Application, known: Mapping[Ref, Manifest]) -> Application:
-    """Return an application with an error if its project is `known`, and does not permit it."""
+    """Return an application with a refusal if its project is `known`, and does not permit it."""
     owner = application.owner
     if owner is None or owner.value["kind"] != "Application" or application.error:
         return application
@@ -32,7 +32,8 @@ def check_project(application: Application, known: Mapping[Ref, Manifest]) -> Ap
             continue
         if refused := next(_list_refused(application, spec, get_mapping(project.value, "spec")), None):
             problem = f"Argo CD does not sync {owner}: {ref} does not permit {refused}; extend the project"
-            return replace(application, error=Unavailable(project.origin.file, project.origin.line, problem))
+            refusal = Refusal(ref, project.origin.file, project.origin.line, problem)
+            return replace(application, refusals=(*application.refusals, refusal))
     return application
 
 

@@ -29,7 +29,7 @@ UNFINISHED = "the search of the deployed version did not finish, and needs a lon
 
 def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool) -> Account:
     """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
-    account = Account([*outcome.checked], gaps=[*outcome.gaps], outside=dict(_list_outside(outcome)))
+    account = Account([*outcome.checked], gaps=[*inputs.gaps, *outcome.gaps], outside=dict(_list_outside(outcome)))
     if not outcome.checked:
         return account
     left_out = [owner for owner in inputs.left_out if depends_on(outcome.event, owner)]
