@@ -12,7 +12,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
+
+import msgspec
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description, read_shipped
@@ -59,6 +61,21 @@ class Expansion:
     objects: list[Found]
     stand_ins: list[StandIn] = field(default_factory=list)
     left_out: list[LeftOut] = field(default_factory=list)
+
+
+class _PodSpec(TypedDict, total=False):
+    containers: list[dict[str, Any]] | None
+
+
+class _PodTemplate(TypedDict, total=False):
+    metadata: dict[str, Any] | None
+    spec: _PodSpec
+
+
+class _WorkloadSpec(TypedDict, total=False):
+    """The parts of a stand-in that are completed before it is decoded."""
+
+    template: _PodTemplate
 
 
 def expand(objects: Sequence[Found], decoder: Decoder, own: Sequence[Description] = ()) -> Expansion:
@@ -140,9 +157,10 @@ def _build(owner: Ref, manifest: Manifest, description: Description) -> Found:
     spec = json.loads(json.dumps(fill(description.spec, manifest.value) or {}))
     if description.like in ROLLING:
         try:
-            _complete(spec, owner)
-        except (AttributeError, TypeError):
+            msgspec.convert(spec, _WorkloadSpec)
+        except msgspec.ValidationError:
             raise manifest.invalid("expected a pod template with metadata, spec and a list of containers", "spec") from None
+        _complete(spec, owner)
     metadata = {"name": evaluate(description.name, manifest.value), "namespace": owner.namespace}
     if order := {name: text for name, text in read_annotations(manifest.value).items() if name in ORDERING}:
         metadata["annotations"] = order

@@ -45,10 +45,17 @@ def evaluate(expression: str, value: Object) -> Any:
         return found
     try:
         found = _compile(expression).evaluate({name: _drop_nulls(value.get(name) or {}) for name in VARIABLES}, Budget())
-        return json.loads(json.dumps(found))
-    except (CompileError, EvaluationError, TypeError) as error:
+    except (CompileError, EvaluationError) as error:
         problem = str(error).partition("\n")[0].removeprefix("ERROR: <input>:")
-        raise NotEvaluable(f"`{' '.join(expression.split())}` fails: {problem}") from None
+        raise _make_error(expression, problem) from None
+    try:
+        return json.loads(json.dumps(found))
+    except TypeError as error:  # CEL has values that JSON lacks, such as durations.
+        raise _make_error(expression, str(error)) from None
+
+
+def _make_error(expression: str, problem: str) -> NotEvaluable:
+    return NotEvaluable(f"`{' '.join(expression.split())}` fails: {problem}")
 
 
 def is_true(condition: Any, value: Object) -> bool:

@@ -16,8 +16,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_made_secrets
+from kubeproof.conformance.systems.kubernetes.inputs.selectors import read_label_selector
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.impl.apiserver.label_selectors import selector_of
 
 GLOBAL = (
     "Namespace",
@@ -158,7 +158,4 @@ def _selects(manifest: Manifest, user: Manifest) -> bool:
     selector = get_mapping(spec, "podSelector") if manifest.value["kind"] == "NetworkPolicy" else spec.get("selector")
     if manifest.value["kind"] == "Service":
         selector = {"matchLabels": selector} if selector else None
-    try:
-        return bool(template) and selector_of(selector).matches(get_mapping(template, "metadata", "labels"))
-    except (AttributeError, KeyError, TypeError, ValueError):  # Its own application reports a malformed selector.
-        return False
+    return bool(template) and read_label_selector(selector).matches(get_mapping(template, "metadata", "labels"))

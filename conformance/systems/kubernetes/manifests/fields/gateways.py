@@ -11,12 +11,12 @@ from fnmatch import fnmatchcase
 
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.selectors import read_label_selector
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import list_backends
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.impl.apiserver.label_selectors import selector_of
 
 GATEWAY_API = "gateway.networking.k8s.io"
 PROTOCOLS = {
@@ -81,10 +81,7 @@ def _allows_namespace(version: AppVersion, allowed: Json, gateway: Ref, namespac
     if not given:
         return True
     labels = get_mapping(given[-1].metadata, "labels") | {"kubernetes.io/metadata.name": namespace}
-    try:
-        return selector_of(allowed.get("selector")).matches(labels)
-    except (AttributeError, KeyError, TypeError, ValueError):  # A malformed selector selects nothing.
-        return False
+    return read_label_selector(allowed.get("selector")).matches(labels)
 
 
 def _check_grants(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
