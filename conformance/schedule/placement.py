@@ -17,6 +17,7 @@ from contextlib import redirect_stdout
 from dataclasses import replace
 from functools import partial
 
+from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.placement import (
     NodeRejection,
     PlacedPod,
@@ -24,9 +25,11 @@ from kubeproof.conformance.run.details.placement import (
     Preemption,
     PreemptionCandidate,
 )
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.configuration import load_configuration
 from kubeproof.conformance.schedule.installation import Attempt, Installed, build_snapshot, install
@@ -101,17 +104,20 @@ def place(
                 profile._replace(bugs=CORRECT) if without_bugs else profile
                 for profile in configuration.with_release(release).profiles
             ]
-            decide = partial(_decide, wanted, profiles)
+            choose = partial(_schedule_pod, wanted, profiles)
             if len(workloads) == 1 and _is_admitted_pod(workloads[0], cluster):
-                installed = _reschedule(workloads[0], [*cluster, *manifest], decide)
+                installed = _reschedule(workloads[0], [*cluster, *manifest], choose)
             else:
                 change = plan_change(cluster, manifest)
-                installed = install(change, decide, limits, release)
+                installed = install(change, choose, limits, release)
                 workloads = change.workloads
         limits.check()
     except LimitReached as limit:
-        return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - started)
-    verdict, texts, example = _reach_verdict(installed, workloads)
+        return report_gap(wanted, KIND, Gap(GapKind.LIMIT, str(limit)), seconds=time.perf_counter() - started)
+    _require_admitted(installed, workloads)
+    account = _build_account(installed)
+    example = _choose_example(installed)
+    texts = _summarize(account, example, installed, workloads)
     omissions = _list_omissions(installed, [*cluster, *manifest], decoder)
     message = " ".join([texts[0], *[f"({note})" for note in (*texts[1:], *omissions)]])
     details = _explain_decision(example) if example else PlacementDetails()
@@ -121,8 +127,7 @@ def place(
     ]
     details.release = release.label
     details.ignored = dict(decoder.ignored)
-    broken = SCHEDULABLE if verdict is Verdict.VIOLATED else None
-    return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - started, details)
+    return decide(account).make_summary(wanted, KIND, details, message=message, seconds=time.perf_counter() - started)
 
 
 # ---- what is placed
@@ -152,15 +157,15 @@ def _is_admitted_pod(found: Found, cluster: Iterable[Found]) -> bool:
     return found.kind.name == "Pod" and found.is_saved and is_known
 
 
-def _reschedule(found: Found, cluster: Iterable[Found], decide: Callable[[PodInfo, Snapshot], Decision]) -> Installed:
+def _reschedule(found: Found, cluster: Iterable[Found], choose: Callable[[PodInfo, Snapshot], Decision]) -> Installed:
     """Decide about a pod of the cluster as if it had no node yet."""
     spec = {name: content for name, content in found.value["spec"].items() if name != "nodeName"}
     pod = found.value | {"spec": spec, "status": {} if "nodeName" in found.value["spec"] else found.value.get("status", {})}
     others = {other.ref: other for other in cluster if other.ref != found.ref}
-    return Installed({"": Attempt(found.ref, decide(PodInfo(pod), build_snapshot(others.values())))})
+    return Installed({"": Attempt(found.ref, choose(PodInfo(pod), build_snapshot(others.values())))})
 
 
-def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Snapshot) -> Decision:
+def _schedule_pod(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Snapshot) -> Decision:
     profile = next((candidate for candidate in profiles if candidate.scheduler_name == pod.scheduler_name), None)
     if profile is None:
         names = " or ".join(candidate.scheduler_name for candidate in profiles)
@@ -177,26 +182,51 @@ def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Sn
 # ---- the result
 
 
-def _reach_verdict(installed: Installed, workloads: Sequence[Found]) -> tuple[Verdict, list[str], Attempt | None]:
-    """Return the verdict, its message and notes, and the decision to explain: the first unschedulable pod, or the first pod."""
+def _require_admitted(installed: Installed, workloads: Sequence[Found]) -> None:
+    """Raise InvalidInput for a workload of which the API server rejects every pod."""
     attempts = [*installed.attempts.values()]
     for workload in workloads:
         if workload.ref in installed.rejections and not any(ref == workload.ref for ref, _ in (*attempts, *installed.kept)):
             raise make_object_error(workload, f"the API server rejects what it creates: {installed.rejections[workload.ref]}")
-    counts = [text for workload in workloads for text in _describe_count(workload, installed, is_named=len(workloads) > 1)]
-    pending = [attempt for attempt in attempts if not attempt.decision.node]
-    pending.sort(key=lambda attempt: _awaits_volume(attempt.decision))
-    if pending and not _awaits_volume(pending[0].decision):
-        return Verdict.VIOLATED, [_describe_attempt(pending[0]), *counts], pending[0]
+
+
+def _build_account(installed: Installed) -> Account:
+    """Return a finding for each pod that is rejected or fits nowhere, and a gap for each that only lacks its volume."""
+    account = Account(checked=[SCHEDULABLE])
+    for ref, reason in installed.rejections.items():
+        account.findings.append(Finding(SCHEDULABLE, f"the API server rejects a pod of {ref}: {reason}", "rejected", (ref,)))
+    for attempt in installed.attempts.values():
+        if attempt.decision.node:
+            continue
+        if _awaits_volume(attempt.decision):
+            reason = "the provisioner chooses the zone of a new volume before the pod is scheduled"
+            account.gaps.append(Gap(GapKind.UNSETTLED, reason))
+        else:
+            account.findings.append(Finding(SCHEDULABLE, _describe_attempt(attempt), "pending", (attempt.workload,)))
+    return account
+
+
+def _choose_example(installed: Installed) -> Attempt | None:
+    """Return the attempt to explain: the worst one, unless a rejection by the API server is worse."""
+    pending = [attempt for attempt in installed.attempts.values() if not attempt.decision.node]
+    for attempt in pending:
+        if not _awaits_volume(attempt.decision):
+            return attempt
     if installed.rejections:
-        ref, reason = next(iter(installed.rejections.items()))
-        return Verdict.VIOLATED, [f"the API server rejects a pod of {ref}: {reason}", *counts], None
-    if pending:
-        note = "the provisioner chooses the zone of a new volume before the pod is scheduled"
-        return Verdict.UNKNOWN, [_describe_attempt(pending[0]), *counts, note], pending[0]
-    if not attempts:
-        return Verdict.HOLDS, [f"{join_with_and(str(workload.ref) for workload in workloads)}: no new pod is created"], None
-    return Verdict.HOLDS, [_describe_attempt(attempts[0]), *counts], attempts[0]
+        return None
+    return next(iter(pending or installed.attempts.values()), None)
+
+
+def _summarize(account: Account, example: Attempt | None, installed: Installed, workloads: Sequence[Found]) -> list[str]:
+    """Return the message of the result, and its notes."""
+    notes = [text for workload in workloads for text in _describe_count(workload, installed, is_named=len(workloads) > 1)]
+    if account.gaps and not account.findings:
+        notes.append(account.gaps[0].reason)
+    if example:
+        return [_describe_attempt(example), *notes]
+    if account.findings:
+        return [account.findings[0].message, *notes]
+    return [f"{join_with_and(str(workload.ref) for workload in workloads)}: no new pod is created"]
 
 
 def _describe_count(workload: Found, installed: Installed, *, is_named: bool) -> Iterator[str]:
