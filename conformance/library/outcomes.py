@@ -15,7 +15,7 @@ import click
 import msgspec
 
 from kubeproof.conformance.report.results import ResultFormatter, format_result
-from kubeproof.conformance.run.properties import reject_vacuous_pass, require_properties
+from kubeproof.conformance.run.properties import require_properties
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
@@ -243,7 +243,6 @@ def has_property(outcome: Outcome, name: str) -> bool:
 
 def make_outcome(kind: type[Kind], result: Result, lines: ResultFormatter = format_result) -> Kind:
     """Convert a result to an outcome of this class. `lines` formats its text."""
-    result = reject_vacuous_pass(result)
     return msgspec.convert(
         result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(result, lines)}, kind
     )
