@@ -76,9 +76,11 @@ def devices_are_allocated_once(write: Write, history: History) -> Check:
     if not devices or _get_allocation(write.old):
         return None
     for device in devices:
-        holders = [name(claim) for claim in history.objects.all(CLAIMS) for held in _list_exclusive(claim) if held == device]
+        holders = [claim for claim in history.objects.all(CLAIMS) for held in _list_exclusive(claim) if held == device]
         if len(holders) > 1:
-            return Mismatch(f"one allocation of the device {device}", f"those of {' and '.join(holders)}")
+            return Mismatch(
+                f"one allocation of the device {device}", f"those of {' and '.join(map(name, holders))}", related=holders
+            )
     return True
 
 

@@ -651,7 +651,9 @@ def daemons_are_replaced(history: History) -> Check:
         if is_waiting or not has_rolling_strategy(daemon_set):
             return True
         latest = _find_latest_revisions(daemon_set, history)
-        old = [name(pod) for pod in pods if get_revision(pod) not in latest]
-        return expect(not old, "no pod of an old revision", ", ".join(old), daemon_set, code="old-revision")
+        old = [pod for pod in pods if get_revision(pod) not in latest]
+        return expect(
+            not old, "no pod of an old revision", ", ".join(map(name, old)), daemon_set, code="old-revision", related=old
+        )
 
     return each_of(check(*pair) for pair in list_workloads(history, "daemonsets"))
