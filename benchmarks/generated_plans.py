@@ -26,7 +26,7 @@ def measure_component(component: Component, generation: Generation) -> None:
 
     def report(_progress: str) -> None:
         trial = campaign.trials[-1]
-        effects = [hazard.effect for hazard in trial.hazards.values()]
+        effects = [finding.excuse.effect for finding in trial.excused if finding.excuse]
         if suspicion := trial.suspicion:
             moves = " ".join(move.name for move in suspicion.run.plan.moves)
             effects.append(f"{'' if suspicion.is_confirmed else 'not confirmed: '}{suspicion.finding.message} ({moves})")

@@ -15,15 +15,16 @@ from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
+from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.conform.generated.faults import choose_tests
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Runner
 from kubeproof.conformance.conform.generated.trial import Investigator, Suspicion, Trial, measure_processor_s
 from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR_MAX
-from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -50,7 +51,7 @@ class Symptom(NamedTuple):
 
     family: str
     property: str
-    hazard: Hazard | None
+    forbidden: Excuse[Scene] | None
     has_fault: bool
 
 
@@ -93,6 +94,18 @@ class GeneratedCampaign:
         self._run_tests(self._choose_faults())
         while self._unshrunk:
             self._run_tests(())
+
+    def add_trial(self, trial: Trial) -> None:
+        """Keep what a worker has returned."""
+        self.runs += trial.runs
+        self.processor_s += trial.processor_s
+        if trial.is_shrunk:
+            assert trial.suspicion
+            self._shrinking.pop(repr(trial.plan)).simplest = trial.suspicion
+        else:
+            self.trials.append(trial)
+            if trial.suspicion:
+                self._add_to_group(trial.suspicion)
 
     def _prepare_plans(self) -> Iterator[GeneratedPlan]:
         """Prepare the clusters before the workers are forked, and return the plans, which have no steps yet."""
@@ -151,23 +164,15 @@ class GeneratedCampaign:
 
         workers = Processes(self.options.jobs or TESTS_PER_PROCESSOR_MAX * available_processors())
         for trial in workers.map_unordered(self._investigator, iter(take_task, None), self._limits.check):
-            self.runs += trial.runs
-            self.processor_s += trial.processor_s
-            if trial.is_shrunk:
-                assert trial.suspicion
-                self._shrinking.pop(repr(trial.plan)).simplest = trial.suspicion
-            else:
-                self.trials.append(trial)
-                if trial.suspicion:
-                    self._add_to_group(trial.suspicion)
+            self.add_trial(trial)
             self._show_progress()
 
     def _add_to_group(self, suspicion: Suspicion) -> None:
         plan = suspicion.run.plan
         cause = plan.faults[0].kind if plan.faults else "".join(move.name for move in plan.moves[-1:])
-        symptom = Symptom(plan.family, suspicion.finding.property, suspicion.hazard, bool(plan.faults))
+        symptom = Symptom(plan.family, suspicion.finding.property, suspicion.finding.excuse, bool(plan.faults))
         causes = [known for other, known in self.groups if other == symptom]
-        if cause not in causes and len(causes) >= (1 if suspicion.hazard else GROUPS_MAX):
+        if cause not in causes and len(causes) >= (1 if symptom.forbidden else GROUPS_MAX):
             cause = causes[-1]
         group = self.groups.setdefault((symptom, cause), Group(suspicion._replace(is_confirmed=False), self.processor_s))
         group.plans.append(plan)

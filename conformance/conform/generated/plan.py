@@ -43,12 +43,6 @@ class GeneratedPlan(NamedTuple):
             "steps": [format_step(make_step(move, family)) for move in self.moves] or [{"wait": 1}],
         }
 
-    def find_first_joined(self, step: int) -> int:
-        """Return the earliest step from which the plan comes to this one without a rest."""
-        while step > 1 and not self.moves[step - 2].rests:
-            step -= 1
-        return step
-
     def cut_after(self, step: int) -> GeneratedPlan:
         """Return the plan without the steps that follow both a step and its fault."""
         last = max([1, step, *(fault.step + fault.span - 1 for fault in self.faults)])

@@ -13,22 +13,21 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubeproof.conformance.conform.campaign import HAZARDS, ComponentUnderTest, build_replay_command
-from kubeproof.conformance.conform.explanations import is_cut_off
+from kubeproof.conformance.conform.campaign import ComponentUnderTest, build_replay_command
+from kubeproof.conformance.conform.excuses.scene import Scene
+from kubeproof.conformance.conform.generated.accounting import account_for_campaign
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign, Generation, Group, list_families
-from kubeproof.conformance.conform.generated.known_bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.generated.excusing import EXCUSES, HAZARDS, list_conditions
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
-from kubeproof.conformance.conform.generated.trial import REPLAYS
 from kubeproof.conformance.conform.generated.upstream import format_plan, write_report
 from kubeproof.conformance.conform.result import KIND, describe_difference
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.groups import explain_group
 from kubeproof.conformance.operators.harness.faults import describe
-from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import NO_FAULT, Case, Entry, Failure, Status
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.operators.plan import read_hazards
 from kubeproof.conformance.operators.result import describe_failure
+from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.campaign import (
     ComponentDetails,
     ExplanationLine,
@@ -38,12 +37,12 @@ from kubeproof.conformance.run.details.campaign import (
     PlanViolation,
 )
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.properties import record_verdicts
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.workers.executor import WorkerLost
 
 SUBJECT = "generated plans"
@@ -54,43 +53,39 @@ def check_generated(subject: ComponentUnderTest, generation: Generation, options
     started = time.perf_counter()
     _require_valid(subject, options)
     campaign = GeneratedCampaign(subject, generation, options, limits)
-    gaps = []
+    account = Account()
     try:
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
-        gaps.append(f"{reason} after {format_count(len(campaign.trials), 'test')}")
+        kind = GapKind.LIMIT if isinstance(reason, LimitReached) else GapKind.FAILED_WORK
+        account.gaps.append(Gap(kind, f"{reason} after {format_count(len(campaign.trials), 'test')}"))
+    account.extend(account_for_campaign(campaign))
+    decision = decide(account)
     details = _summarize(campaign)
-    details.gaps = [*gaps, *_list_gaps(campaign)]
+    details.gaps = [gap.reason for gap in decision.gaps if gap.kind is not GapKind.STOPPED]
     _report_groups(campaign, details)
-    details |= _decide_properties(campaign, details)
-    property_ = None
+    message = _write_message(campaign, decision, details)
+    return decision.make_result(SUBJECT, KIND, details, message=message, seconds=time.perf_counter() - started)
+
+
+def _write_message(campaign: GeneratedCampaign, decision: Decision, details: ComponentDetails) -> str:
     if details.violations:
-        verdict = Verdict.VIOLATED
         first, *others = details.violations
-        property_ = first.property
-        message = first.message + (f" (and {format_count(len(others), 'more group')})" if others else "")
-    elif details.gaps:
-        verdict = Verdict.UNKNOWN
-        message = "; ".join(details.gaps)
-    else:
-        verdict = Verdict.HOLDS
-        message = f"{subject.component.executable} withstands {details.covered}"
-        exceptions = [format_count(len(details.hazards), "known hazard")] if details.hazards else []
-        if any(trial.shared for trial in campaign.trials):
-            exceptions.append("what the baseline does too")
-        if exceptions:
-            message = f"apart from {' and '.join(exceptions)}, {message}"
-    return Result(SUBJECT, KIND, verdict, property_, message, time.perf_counter() - started, details)
-
-
-def _read_all_hazards() -> dict[str, Hazard]:
-    """Return a hazard for each property that a fault or a known bug lets a release violate."""
-    return read_hazards(str(HAZARDS)) | {name: bug.hazard for bug in KNOWN_BUGS for name in bug.properties}
+        return first.message + (f" (and {format_count(len(others), 'more group')})" if others else "")
+    if decision.gaps:
+        return decision.explain()
+    message = f"{campaign.subject.component.executable} withstands {details.covered}"
+    exceptions = [format_count(len(details.hazards), "known hazard")] if details.hazards else []
+    if any(trial.shared for trial in campaign.trials):
+        exceptions.append("what the baseline does too")
+    if exceptions:
+        return f"apart from {' and '.join(exceptions)}, {message}"
+    return message
 
 
 def _require_valid(subject: ComponentUnderTest, options: Options) -> None:
     options.require_valid()
-    require_known("--forbid", subject.forbidden, _read_all_hazards())
+    require_known("--forbid", subject.forbidden, sorted({name for excuse in EXCUSES for name in excuse.properties}))
     unsupported = {"--faults 2": options.faults > 1, "--resume": options.resume, "--ray": options.cluster}
     for flag, is_given in unsupported.items():
         if is_given:
@@ -138,7 +133,7 @@ def _report_groups(campaign: GeneratedCampaign, details: ComponentDetails) -> No
     folder = Path(campaign.options.out or tempfile.mkdtemp(prefix="kubeproof-"))
     folder.mkdir(parents=True, exist_ok=True)
     for group in sorted(campaign.groups.values(), key=lambda group: not group.simplest.is_confirmed):
-        run, finding, _, is_confirmed = group.simplest
+        run, finding, is_confirmed = group.simplest
         group_id = properties.make_group_id(finding.property, {repr(group.plans[0])})
         file = folder / f"{group_id}.yaml"
         explained = _explain(campaign, group, group_id, file)
@@ -156,54 +151,36 @@ def _report_groups(campaign: GeneratedCampaign, details: ComponentDetails) -> No
 
 
 def _explain(campaign: GeneratedCampaign, group: Group, group_id: str, file: Path) -> FailureGroup:
-    run, finding, _, is_confirmed = group.simplest
+    run, finding, is_confirmed = group.simplest
     case = Case(run.plan.faults, run.record.test.order)
-    findings = [finding._replace(id=group_id), *(other for other in run.findings if other != finding)]
+    others = [other for other in run.findings if other.property != finding.property]
+    findings = [group.simplest.violation, *others]
     entry = Entry(case, 0, Status.CONFIRMED if is_confirmed else Status.FAILED, failure=Failure(run.record, {}, findings))
     # A written plan knows only the hazards of faults.
-    subject = campaign.subject._replace(forbidden=campaign.subject.forbidden.intersection(read_hazards(str(HAZARDS))))
+    known = {name for hazard in HAZARDS for name in hazard.properties}
+    subject = campaign.subject._replace(forbidden=campaign.subject.forbidden & known)
     replay = build_replay_command(
         subject, campaign.options._replace(release=run.operator.release), [str(file.absolute()), "--replay", str(case)]
     )
     explained = explain_group([entry], shlex.join(replay))
+    explained.id = group_id
     explained.faults = [*map(str, group.plans)]
     explained.file = str(file.with_suffix(".md"))
     explained.found_after_seconds = round(group.found_after_s, 1)
     return explained
 
 
-def _list_gaps(campaign: GeneratedCampaign) -> Iterator[str]:
-    if unconfirmed := sum(not group.simplest.is_confirmed for group in campaign.groups.values()):
-        yield f"{format_count(unconfirmed, 'group')} of tests failed and passed {REPLAYS} replays"
-    unchecked = {
-        name: f"{name} was not checked in {trial.plan}: {reason}"
-        for trial in campaign.trials
-        for name, reason in trial.unchecked.items()
-        if name in load_all_rules() or is_cut_off(reason)
-    }
-    yield from unchecked.values()
-    if unserved := sorted({path for trial in campaign.trials for path in trial.unserved}):
-        yield f"plans have failed in which the component asks for {', '.join(unserved)}, which the cluster does not serve"
-    if not any(trial.writes for trial in campaign.trials):
-        yield f"{campaign.subject.component.executable} has written nothing"
-    elif campaign.options.only and not any(trial.plan.faults for trial in campaign.trials):
-        yield f"no fault that matches {campaign.options.only.pattern!r} was tried"
-    elif campaign.options.upgrade_from and not (campaign.options.only or campaign.options.replay):
-        if not any(fault.kind == "upgrade" for trial in campaign.trials if trial.is_reached for fault in trial.plan.faults):
-            yield "no plan has reached an upgrade"
-
-
 def _list_notes(campaign: GeneratedCampaign) -> Iterator[str]:
-    for name, count in Counter(name for trial in campaign.trials for name in trial.shared).items():
+    for name, count in Counter(name for trial in campaign.trials for name in sorted(trial.shared)).items():
         yield f"the baseline also violates {name} ({format_count(count, 'test')})"
     for family in campaign.unsupported:
         yield f"the family {family.name} does not apply: this release lacks {family.feature}"
 
 
 def _list_hazards(campaign: GeneratedCampaign) -> Iterator[KnownHazard]:
-    tests: dict[tuple[str, Hazard], list[GeneratedPlan]] = defaultdict(list)
+    tests: dict[tuple[str, Excuse[Scene]], list[GeneratedPlan]] = defaultdict(list)
     for trial in sorted(campaign.trials, key=lambda trial: (len(trial.plan.faults), trial.plan.number)):
-        for pair in trial.hazards.items():
+        for pair in dict.fromkeys((finding.property, finding.excuse) for finding in trial.excused if finding.excuse):
             tests[pair].append(trial.plan)
     generation = campaign.generation
     for (name, hazard), plans in tests.items():
@@ -215,7 +192,7 @@ def _list_hazards(campaign: GeneratedCampaign) -> Iterator[KnownHazard]:
         yield KnownHazard(
             id=name,
             effect=hazard.effect,
-            when=sorted(hazard.when),
+            when=list_conditions(hazard),
             see=hazard.see,
             fault=describe(first.faults[0], {}, subject.component.executable) if first.faults else None,
             faults=[*map(str, plans)],
@@ -233,25 +210,8 @@ def _tabulate(campaign: GeneratedCampaign) -> list[FaultRow]:
         row.tests += 1
         if trial.suspicion:
             row.failed += 1
-        elif trial.hazards or trial.shared:
+        elif trial.excused or trial.shared:
             row.hazards += 1
         else:
             row.hold += 1
     return [*rows.values()]
-
-
-def _decide_properties(campaign: GeneratedCampaign, details: ComponentDetails) -> Details:
-    """Return the verdict on each property. One that Kubernetes or the baseline violates never holds."""
-    names = [properties.NO_EXIT, properties.CONVERGES, *sorted({name for trial in campaign.trials for name in trial.checked})]
-    lacking = dict.fromkeys(names, "the campaign is incomplete") if details.gaps else {}
-    for trial in campaign.trials:
-        lacking |= trial.unchecked
-        lacking |= dict.fromkeys(trial.shared, "the baseline violates it too")
-        if trial.suspicion:
-            lacking |= {finding.property: "it is violated along with another" for finding in trial.suspicion.run.findings}
-    hazards = _read_all_hazards()
-    for name in sorted(hazards.keys() - campaign.subject.forbidden):
-        if name in names:
-            lacking[name] = f"Kubernetes does not guarantee it: {hazards[name].effect}"
-    violated = [violation.property for violation in details.violations]
-    return record_verdicts([name for name in names if name not in lacking], violated, lacking)

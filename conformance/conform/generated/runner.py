@@ -15,13 +15,15 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
 from kubeproof.conformance.conform.components import find_version, get_batching_s
+from kubeproof.conformance.conform.excuses.scene import identify_release
 from kubeproof.conformance.conform.explanations import EXPLAINED, NOT_MODELLED, explain_record
 from kubeproof.conformance.conform.generated.drawing import draw, make_entropy
+from kubeproof.conformance.conform.generated.excusing import REWRITES_MAX, check_record
 from kubeproof.conformance.conform.generated.grammar import Family, build_strategy, load_families
 from kubeproof.conformance.conform.generated.moves import MoveChooser
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.reference import choose_release, is_modelled, make_reference_command
-from kubeproof.conformance.conform.tester import STEPS_ACCEPTED, add_refinement, list_findings
+from kubeproof.conformance.conform.tester import add_refinement
 from kubeproof.conformance.conform.versions import Unsupported, has_reference, require_features
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
@@ -33,6 +35,7 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.operators.tester import become_worker
+from kubeproof.conformance.run.findings import Version
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
@@ -40,8 +43,6 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import FEATURES_SINCE
 
 STEPS = 10
-REWRITES_MAX = 100
-"""No step needs so many writes of one object, since the workloads of the grammar are small."""
 
 
 class Run(NamedTuple):
@@ -61,6 +62,8 @@ class Runner:
     def __init__(self, subject: ComponentUnderTest, options: Options) -> None:
         self.subject = subject
         self.version: str | None = None
+        self.own_release: Version | None = None
+        """The release whose known flaws the program may have."""
         self.release = options.choose_release(None)
         """The release of the cluster, and of the reference that explains the writes."""
         self.is_modelled = subject.command == (REFERENCE,)
@@ -75,6 +78,7 @@ class Runner:
         if record.ending.reason != "completed":
             raise InvalidInput(self.subject.command[0], None, record.ending.message)
         self.version = find_version(record)
+        self.own_release = identify_release(self._make_operator(plan), record)
         self.release = choose_release(self.release, self.version)
         self.is_modelled |= is_modelled(self.release, self.version, self.subject.command)
 
@@ -121,9 +125,7 @@ class Runner:
             record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: NOT_MODELLED})
         elif has_reference(operator):
             record, differences = explain_record(record, self.release, self.subject.custom, is_modelled=True)
-        # A step was chosen for one state. A fault or a tie may rightly lead to another, in which it is rejected.
-        findings = [finding for finding in list_findings(record, {}) if finding.property != STEPS_ACCEPTED]
-        findings.sort(key=lambda finding: finding.step or 0)
+        findings = check_record(operator, harness.objects, record)
         return Run(plan, operator, harness.objects, record._replace(journal=()), findings, differences)
 
     def close(self) -> None:

@@ -11,43 +11,47 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.campaign import HAZARDS
 from kubeproof.conformance.conform.generated.faults import Opportunity, list_opportunities
-from kubeproof.conformance.conform.generated.known_bugs import find_known_bug
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
 from kubeproof.conformance.operators.campaign import REPLAY_PATIENCE
 from kubeproof.conformance.operators.effects import Effect
-from kubeproof.conformance.operators.harness.inputs import Fault
-from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.oracles import list_triggered_faults
-from kubeproof.conformance.operators.plan import read_hazards
+from kubeproof.conformance.run.gaps import Gap
 
 REPLAYS = 4
 """A failure may need a tie that the component breaks at random."""
 
 
 class Suspicion(NamedTuple):
-    """A violation in a run. It has a `hazard` if it is a known one that the user has forbidden."""
+    """A violation in a run. Its finding has an excuse only if the user has forbidden that."""
 
     run: Run
     finding: Effect
-    hazard: Hazard | None
     is_confirmed: bool = False
+
+    @property
+    def violation(self) -> Effect:
+        """The finding as it counts."""
+        return self.finding._replace(excuse=None)
 
 
 @dataclass
 class Trial:
-    """What a campaign keeps of a plan. `hazards` and `shared` have the properties that it has violated without failing."""
+    """What a campaign keeps of a plan."""
 
     plan: GeneratedPlan
     is_reached: bool = True
     """Whether its fault has happened, if it has one."""
     suspicion: Suspicion | None = None
     is_shrunk: bool = False
-    hazards: dict[str, Hazard] = field(default_factory=dict)
-    shared: list[str] = field(default_factory=list)
+    excused: list[Effect] = field(default_factory=list)
+    shared: set[str] = field(default_factory=set)
+    """The properties that the baseline violates in the same way."""
+    suspected: set[str] = field(default_factory=set)
+    """The properties of all other findings, of which only one is pursued."""
+    gaps: Sequence[Gap] = ()
     checked: frozenset[str] = frozenset()
     unchecked: Mapping[str, str] = field(default_factory=dict)
     unserved: Sequence[str] = ()
@@ -66,7 +70,6 @@ class Investigator:
         self._runner = runner
         self._baseline = baseline
         self._patience_s = patience_s
-        self._hazards = read_hazards(str(HAZARDS))
         self._runs = 0
 
     def __call__(self, task: GeneratedPlan | Suspicion) -> Trial:
@@ -88,53 +91,51 @@ class Investigator:
     def _test(self, plan: GeneratedPlan) -> Trial:
         run = self._run(self._runner, plan)
         record = run.record
+        is_reached = list_triggered_faults(record) == plan.faults
+        if not is_reached and plan.faults[0].kind == "upgrade":
+            return Trial(run.plan, is_reached)  # Only the older version has run.
         trial = Trial(
             run.plan,
-            is_reached=list_triggered_faults(record) == plan.faults,
+            is_reached,
+            gaps=record.gaps,
             checked=record.checked_rules,
             unchecked=record.unchecked_rules,
             differences=run.differences,
             writes=sum(write.point is not None for write in record.writes),
         )
-        if not trial.is_reached and plan.faults[0].kind == "upgrade":
-            return trial  # Only the older version has run.
         if run.findings and record.unserved:
             trial.unserved = record.unserved
             return trial
         if not run.findings and not plan.faults:
             trial.opportunities = list_opportunities(run.operator, record)
+        distinct: dict[object, Effect] = {}
         for finding in run.findings:
-            hazard = self._find_hazard(run, finding)
-            if hazard and finding.property not in self._runner.subject.forbidden:
-                trial.hazards[finding.property] = hazard
-                continue
-            cut = run.plan._replace(faults=list_triggered_faults(record)).cut_after(finding.step or 0)
-            suspicion = Suspicion(run._replace(plan=cut), finding, hazard)
-            if self._is_shared(suspicion):
-                trial.shared.append(finding.property)
-                continue
-            trial.suspicion = self._confirm(suspicion) or suspicion
-            if trial.suspicion.is_confirmed:
-                break
+            distinct.setdefault((_classify(finding), finding.step), finding)
+        for finding in distinct.values():
+            self._investigate(finding, run, trial)
         return trial
 
-    def _find_hazard(self, run: Run, finding: Effect) -> Hazard | None:
-        hazard = self._hazards.get(finding.property)
-        faults = [*list_triggered_faults(run.record)]
-        step = finding.step or 0
-        if run.plan.find_first_joined(step) < step:
-            faults.append(Fault("next-step", step))  # A step without a rest before it races with the component in the same way.
-        if hazard and hazard.is_expected(faults):
-            return hazard
-        return find_known_bug(run, finding)
+    def _investigate(self, finding: Effect, run: Run, trial: Trial) -> None:
+        """Add to a trial what one of its findings means."""
+        if finding.excuse and finding.property not in self._runner.subject.forbidden:
+            trial.excused.append(finding._replace(evidence=()))
+            return
+        if not (trial.suspicion and trial.suspicion.is_confirmed):
+            cut = run.plan._replace(faults=list_triggered_faults(run.record)).cut_after(finding.step or 0)
+            suspicion = Suspicion(run._replace(plan=cut), finding)
+            if self._is_shared(suspicion):
+                trial.shared.add(finding.property)
+                return
+            trial.suspicion = self._confirm(suspicion) or suspicion
+        trial.suspected.add(finding.property)
 
-    def _find_again(self, suspicion: Suspicion, run: Run) -> Suspicion | None:
-        """Return the same violation in another run. A known bug that violates the same property is another violation."""
+    def _find_again(self, suspicion: Suspicion, run: Run, since: int = 0) -> Suspicion | None:
+        """Return the same violation in another run, from the step `since` on."""
         if list_triggered_faults(run.record) != run.plan.faults or run.record.ending.reason == "step-rejected":
             return None
         for finding in run.findings:
-            if finding.property == suspicion.finding.property and self._find_hazard(run, finding) == suspicion.hazard:
-                return Suspicion(run, finding, suspicion.hazard, is_confirmed=True)
+            if _classify(finding) == _classify(suspicion.finding) and (finding.step or 0) >= since:
+                return Suspicion(run, finding, is_confirmed=True)
         return None
 
     def _confirm(self, suspicion: Suspicion) -> Suspicion | None:
@@ -146,11 +147,12 @@ class Investigator:
         return None
 
     def _is_shared(self, suspicion: Suspicion) -> bool:
-        """Whether the baseline has the same violation."""
+        """Whether the baseline has the same violation. One in an earlier step does not count, or it would hide this one."""
         plan = suspicion.run.plan
         if not (self._baseline and self._baseline.supports(plan)):
             return False
-        return any(self._find_again(suspicion, self._run(self._baseline, plan)) for _ in range(REPLAYS))
+        step = suspicion.finding.step or 0
+        return any(self._find_again(suspicion, self._run(self._baseline, plan), step) for _ in range(REPLAYS))
 
     def _shrink(self, suspicion: Suspicion) -> Suspicion:
         """Return the smallest form of a violation that passes the same checks as the original."""
@@ -171,6 +173,11 @@ class Investigator:
             if confirmed and not self._is_shared(smaller):
                 return confirmed
         return suspicion
+
+
+def _classify(finding: Effect) -> tuple[str, str, str | None]:
+    """Return what a finding keeps in another run, where a tie or a generated name may give it another object."""
+    return finding.property, finding.code, finding.excuse.id if finding.excuse else None
 
 
 def measure_processor_s() -> float:

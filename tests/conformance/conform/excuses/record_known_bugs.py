@@ -19,7 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 from tests.conformance.conform.excuses.recorder import Recorder
 from tests.conformance.conform.generated.examples import build_plan
 
-EXAMPLES = yaml.safe_load((Path(__file__).parents[1] / "generated/known_bugs.yaml").read_text())["bugs"]
+EXAMPLES = yaml.safe_load(Path(__file__).with_name("known_bugs.yaml").read_text())["bugs"]
 FAULTS = {
     "lost_binding_frees_capacity": (Fault("lose-response", 4, Point(4, "create", "pods/binding", "*", 1)),),
     "binding_of_another_is_unknown": (Fault("pause", 4, Point(4, "create", "pods/binding", "*", 1)),),

@@ -244,7 +244,9 @@ def _print(recording):
     for position, write in enumerate(record.writes):
         author = f"{write.controller} #{write.replica} (observed {write.observed})" if write.replica else write.actor
         print(f"{position} step {write.step}: {author}:", *describe_object_change(write.old, write.new))
-    print(*record.errors, *recording.check(), sep="\n")
+    print(*record.errors, sep="\n")
+    for finding in recording.check():
+        print(f"{finding.message} [{finding.code}]", *finding.objects)
 
 
 if __name__ == "__main__":

@@ -11,7 +11,6 @@ from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.generated.campaign import Generation
 from kubeproof.conformance.conform.generated.faults import Opportunity, choose_tests, list_opportunities
 from kubeproof.conformance.conform.generated.grammar import load_families
-from kubeproof.conformance.conform.generated.known_bugs import find_known_bug
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.result import check_generated
 from kubeproof.conformance.conform.generated.runner import STEPS, Runner
@@ -55,7 +54,7 @@ def planted():
 @pytest.mark.parametrize("family", FAMILIES)
 def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, family):
     run = runner.run(GeneratedPlan(1, 1, family, load_families()[family].nodes[0]), 20)
-    assert [finding.message for finding in run.findings if not find_known_bug(run, finding)] == []
+    assert [finding.message for finding in run.findings if not finding.excuse] == []
     assert run.record.ending.reason == "completed"
     assert len(run.plan.moves) == STEPS or run.findings
     assert family not in QUICK or any(write.point for write in run.record.writes)

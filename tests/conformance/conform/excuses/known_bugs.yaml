@@ -110,6 +110,7 @@ bugs:
         volumes:
         - name: data
           ephemeral: {volumeClaimTemplate: {spec: {<<: &claim {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}, storageClassName: ""}}}
+  - wait: 5  # The pod backs off, since it was rejected while its claim was unbound.
   shared_port_is_freed:
   - capacity
   - 1

@@ -1,0 +1,67 @@
+"""Says what a generated campaign has checked, found and missed. Its claim is only about the tests that have run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign
+from kubeproof.conformance.conform.generated.excusing import EXCUSES
+from kubeproof.conformance.conform.generated.trial import REPLAYS
+from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
+
+
+def account_for_campaign(campaign: GeneratedCampaign) -> Account:
+    """Return the account of the tests that have finished."""
+    account = Account(gaps=[*_list_unsettled(campaign), *_list_unchecked(campaign), *_list_failed_work(campaign)])
+    if any(trial.writes for trial in campaign.trials):
+        account.checked = [NO_EXIT, CONVERGES, *sorted({name for trial in campaign.trials for name in trial.checked})]
+    account.findings = [group.simplest.violation for group in campaign.groups.values() if group.simplest.is_confirmed]
+    for trial in campaign.trials:
+        account.findings += trial.excused
+        account.outside |= trial.unchecked
+        account.outside |= dict.fromkeys(sorted(trial.shared), "the baseline violates it too")
+    # A sample that happens to miss a flaw of the release does not make its property hold.
+    for excuse in EXCUSES:
+        for name in excuse.properties:
+            is_tolerated = name not in campaign.subject.forbidden and excuse.releases.include(campaign.runner.own_release)
+            if is_tolerated and name in account.checked:
+                account.outside[name] = f"Kubernetes does not guarantee it: {excuse.effect}"
+    return account
+
+
+def _list_unsettled(campaign: GeneratedCampaign) -> Iterator[Gap]:
+    if unconfirmed := sum(not group.simplest.is_confirmed for group in campaign.groups.values()):
+        yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'group')} of tests failed and passed {REPLAYS} replays")
+    if suspected := sorted({name for trial in campaign.trials for name in trial.suspected}):
+        yield Gap(GapKind.STOPPED, "it is violated along with another", tuple(suspected))
+    if unserved := sorted({path for trial in campaign.trials for path in trial.unserved}):
+        reason = f"plans have failed in which the component asks for {', '.join(unserved)}, which the cluster does not serve"
+        yield Gap(GapKind.UNREAD, reason)
+
+
+def _list_unchecked(campaign: GeneratedCampaign) -> Iterator[Gap]:
+    """Yield the gaps of single tests, but only one for the same properties."""
+    gaps = {}
+    for trial in campaign.trials:
+        unread = [Gap(GapKind.UNREAD, reason, (name,)) for name, reason in trial.unchecked.items() if name in load_all_rules()]
+        for gap in (*unread, *trial.gaps):
+            what = ", ".join(gap.properties or ["something"])
+            gaps[gap.properties] = gap._replace(reason=f"{what} was not checked in {trial.plan}: {gap.reason}")
+    yield from gaps.values()
+
+
+def _list_failed_work(campaign: GeneratedCampaign) -> Iterator[Gap]:
+    options = campaign.options
+    kinds = {fault.kind for trial in campaign.trials if trial.is_reached for fault in trial.plan.faults}
+    if not any(trial.writes for trial in campaign.trials):
+        yield Gap(GapKind.FAILED_WORK, f"{campaign.subject.component.executable} has written nothing")
+    elif options.only and not kinds:
+        yield Gap(GapKind.FAILED_WORK, f"no fault that matches {options.only.pattern!r} was tried")
+    elif options.upgrade_from and not (options.only or options.replay) and "upgrade" not in kinds:
+        yield Gap(GapKind.FAILED_WORK, "no plan has reached an upgrade")
+    elif not kinds and any(trial.plan.faults for trial in campaign.trials):
+        yield Gap(GapKind.FAILED_WORK, "no test has reached its fault: generate more plans")
