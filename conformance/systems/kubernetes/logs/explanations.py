@@ -8,7 +8,7 @@ controllers and the API's kinds, so check.py imports it only for logs that have 
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import lru_cache
@@ -45,6 +45,8 @@ METHODS = {"get": "GET", "create": "POST", "update": "PUT", "patch": "PATCH", "d
 USUAL_REQUEST_S = 0.005
 LISTED = 200
 """A result lists at most so many writes, the gravest first."""
+PRINTED = 3
+"""The message has at most so many writes of an unmodelled release."""
 ADVICE = (
     "Compare the write with that of the reference. If this controller is not Kubernetes' own, or has other feature gates, "
     "declare it with --custom-controller. If its cache may have been older, say so with --cache-lag."
@@ -61,7 +63,8 @@ def add_explanations(
     limits: Limits,
 ) -> CheckedTrace:
     """Return a result with the account of all writes of built-in controllers."""
-    calls = _decode_calls(chain.from_iterable(checker.context.exchanges))
+    unmodelled: set[int] = set()
+    calls = _note_unmodelled(_decode_calls(chain.from_iterable(checker.context.exchanges)), unmodelled)
     if checker.context.audited.provider == GKE:
         calls = (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
     account = explain_writes(calls, _build_settings(checker, lag_s, custom), jobs=jobs, check=limits.check)
@@ -70,10 +73,12 @@ def add_explanations(
     listed = [_list_write(finding, files) for finding in findings[:LISTED]]
     result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
     proven = [write for write in listed if write.doubt is None]
+    remarks = [*result.remarks]
     if proven:
         result.account.findings += [_build_violation(write, files) for write in proven[:KEPT]]
     elif listed and listed[0].status != Status.UNDECIDED:
         doubt = _cite_doubt(listed[0], files)
+        remarks.insert(0, doubt)
         result.account.gaps.insert(0, Gap(GapKind.UNSETTLED, doubt, (EXPLAINED.id,)))
     elif findings:
         ((why, _),) = Counter(finding.doubt for finding in findings).most_common(1)
@@ -83,7 +88,26 @@ def add_explanations(
         result.account.checked.append(EXPLAINED.id)
     else:
         result.account.outside[EXPLAINED.id] = f"it needs {EXPLAINED.needs}"
-    return result
+    # Such a write is outside the claim, but only its reader can tell a bug from a change between releases.
+    differing = [write for write in findings if write.place in unmodelled and write.differences]
+    remarks += [_cite_doubt(_list_write(write, files), files) for write in _choose_examples(differing)]
+    return result._replace(remarks=remarks)
+
+
+def _choose_examples(writes: Iterable[Finding]) -> list[Finding]:
+    """Return a write for each of the rarest sets of differing fields. A change between releases recurs in many writes."""
+    alike = defaultdict(list)
+    for write in writes:
+        alike[write.controller, *[difference.path for difference in write.differences]].append(write)
+    return [group[0] for group in sorted(alike.values(), key=len)[:PRINTED]]
+
+
+def _note_unmodelled(calls: Iterable[Call], places: set[int]) -> Iterator[Call]:
+    """Pass calls through, and collect the places of those by components of a release that the reference does not model."""
+    for call in calls:
+        if call.sender and call.release is None:
+            places.add(call.place)
+        yield call
 
 
 def _cite_doubt(write: UnexplainedWrite, files: Sources) -> str:

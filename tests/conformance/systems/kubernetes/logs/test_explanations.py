@@ -136,6 +136,7 @@ def test_an_unknown_release_proves_nothing(check):
     result = check(events)
     assert list_statuses(result) == {"undecided"}
     assert ID in result.details.not_judged
+    assert 'image "app:1", where the reference has' in result.message
 
 
 def test_a_difference_without_consequences_is_unknown(check):
