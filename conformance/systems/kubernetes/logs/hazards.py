@@ -7,7 +7,7 @@ HAZARDS, since it tests a server. `kubeproof check` reports them with their own 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, apply_excuses
@@ -37,10 +37,12 @@ class StaleRemoval(NamedTuple):
 
 
 class Handover(NamedTuple):
-    """The process that has sent a wrong write, and those that were still active then, although they had lost their Lease."""
+    """The processes around a wrong write."""
 
-    sender: str
-    former_leaders: Collection[str]
+    involved: set[str]
+    """Its sender, and those that had just written an object on which it depends."""
+    former_leaders: set[str]
+    """Those that were still active, although they had lost their Lease."""
 
 
 def list_finalizers(version: Version) -> list[str]:
@@ -83,8 +85,8 @@ def _continues_narrowed_list(_finding: LogFinding, empty_or_repeated: Listing) -
     return bool(is_narrowed and page and page.token)
 
 
-def _is_by_former_leader(_finding: LogFinding, handover: Handover) -> bool:
-    return handover.sender in handover.former_leaders
+def _involves_former_leader(_finding: LogFinding, handover: Handover) -> bool:
+    return not handover.involved.isdisjoint(handover.former_leaders)
 
 
 def _index(*excuses: Excuse[Any]) -> dict[str, Excuse[Any]]:
@@ -129,7 +131,9 @@ TOLERATED = _index(
         ALL_RELEASES,
         _has_lost_only_status,
     ),
-    Excuse(UNFENCED, "a former leader was still active, and Kubernetes has no fencing", (), ALL_RELEASES, _is_by_former_leader),
+    Excuse(
+        UNFENCED, "a former leader was still active, and Kubernetes has no fencing", (), ALL_RELEASES, _involves_former_leader
+    ),
 )
 """Even `kubeproof check` allows these: Kubernetes' own components cause them, and no administrator can prevent it."""
 
@@ -141,5 +145,5 @@ def match_hazards(finding: LogFinding, circumstances: object, *ids: str) -> LogF
 
 
 def match_former_leader(finding: LogFinding, handover: Handover) -> LogFinding:
-    """Return the finding of a rule about controllers, excused if a former leader has made the write. That can break any rule."""
+    """Return the finding of a rule about controllers, excused if a former leader has caused it. That can break any rule."""
     return apply_excuses(finding, [TOLERATED[UNFENCED]._replace(properties=(finding.property,))], None, handover)

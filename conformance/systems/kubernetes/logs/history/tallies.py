@@ -99,6 +99,8 @@ class Suspect(NamedTuple):
     """The kinds and the parts of the cluster (completeness.py) that the rule has read."""
     sender: int
     """The number of the actor in `Processes`."""
+    writers: set[int]
+    """The actors whose writes of the objects that the rule has read may be missing in the sender's cache."""
     doubt: str
     """Why the logs cannot confirm it even if they have every request, or ""."""
 
@@ -263,7 +265,8 @@ class Tallies:
             return
         reading = self._store.reading
         request = self._timing.get_request()
-        keys = [make_object_key(write.value), *[version.key for version in self._store.list_read(reading)]]
+        read = self._store.list_read(reading)
+        keys = [make_object_key(write.value), *[version.key for version in read]]
         suspect = Suspect(
             resource=write.kind,
             name="/".join(keys[0]),
@@ -278,6 +281,7 @@ class Tallies:
             kinds={write.kind, *[kind for kind, _ in reading.queries]},
             scopes={*map(name_scope, keys)},
             sender=request.actor if request else NO_ACTOR,
+            writers=self._timing.collect_writers(read, reading.observed),
             doubt=doubt,
         )
         suspects.append(suspect)

@@ -122,6 +122,11 @@ class Timing:
                     found.append(version)
         return found
 
+    def collect_writers(self, objects: Iterable[Version], observed: int) -> set[int]:
+        """Return the actors that have written some objects after a state."""
+        numbers = [version.number for latest in objects for version in iter_version_chain(latest) if version.number > observed]
+        return {timed.request.actor for number in numbers if (timed := self._timed.get(number)) and timed.request}
+
     def _list_requests(self, objects: Iterable[Version], actor: str) -> list[Request]:
         versions = [version for latest in objects for version in iter_version_chain(latest) if version.write.actor == actor]
         return [timed.request for version in versions if (timed := self._timed.get(version.number)) and timed.request]

@@ -69,7 +69,7 @@ def select_rules_for_logs() -> list[Rule]:
 class Controllers(of_logs.Rule):
     """A rule holds only if it has checked each write that it is about. `unchecked` says what the logs lack for the others.
 
-    `excused` are the writes with which a former leader breaks a rule, which Kubernetes allows.
+    `excused` are the writes that break a rule because of a former leader, which Kubernetes allows.
     `unconfirmed` has, by rule, the writes that break it unless the logs lack something.
     """
 
@@ -188,7 +188,8 @@ class Controllers(of_logs.Rule):
     def _report(self, rule: Rule, tally: Tally, suspect: Suspect) -> None:
         if not self.history.has_lost_nothing():
             return
-        handover = Handover(self.processes.actors[suspect.sender].process, self._list_former_leaders(suspect))
+        involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
+        handover = Handover(involved, self._list_former_leaders(suspect))
         finding = match_former_leader(make_finding(rule.id, suspect, suspect.sentence, (suspect.place, "this write")), handover)
         if finding.excuse:
             self.findings.add(finding)

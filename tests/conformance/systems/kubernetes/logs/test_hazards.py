@@ -122,3 +122,13 @@ def test_only_its_cause_keeps_a_hazard_from_excusing_a_near_miss(id_, monkeypatc
     table = HAZARDS if id_ in HAZARDS else TOLERATED
     monkeypatch.setitem(table, id_, table[id_]._replace(cause=lambda *_: True))
     assert property_ not in play(fits=False).properties
+
+
+@pytest.mark.parametrize(("namespace", "verdict"), [("team", None), ("other", "unknown")])
+def test_a_former_leader_confuses_its_successor_only_about_what_it_has_written(namespace, verdict):
+    logs = controllers.cluster("a", "b")
+    logs.reject(controllers.BINDER, "update", "leases", "kube-system/kube-controller-manager", 409, "Conflict")
+    logs.write(controllers.BINDER, "pods", f"{namespace}/c", spec=controllers.SPEC)
+    logs.now -= controllers.STEP_S - 1
+    logs.write(controllers.CONTROLLER, "pods", "team/d", spec=controllers.SPEC)
+    assert controllers.check(controllers.ended(logs)).properties.get("two_pods") == verdict
