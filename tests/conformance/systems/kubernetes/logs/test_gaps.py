@@ -261,3 +261,13 @@ def test_work_is_linear_in_the_number_of_workloads():
         assert decide(log_workloads(2), rule) == "holds"
     few, more, many = (count_lines(partial(check_events, log_workloads(count))) for count in (5, 30, 55))
     assert many - more < 1.03 * (more - few)
+
+
+def test_an_ordinary_log_settles_no_unconfirmed_write(tmp_path):
+    logs = replace_after("Running")
+    logs.audit = lower(logs.audit, omitted=("requestObject", "responseObject"))
+    folder = logs.save(tmp_path, ("audit.log",))
+    line = "I0101 00:00:00.000000       1 leaderelection.go:271] successfully acquired lease kube-system/kube-scheduler\n"
+    (folder / "kube-scheduler.log").write_text(line)
+    found = check_file(str(folder), None, Limits())
+    assert (found.verdict, found.details.properties[SURPLUS], found.details.skipped_files) == ("unknown", "unknown", [])
