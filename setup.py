@@ -18,7 +18,7 @@ setup(
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*"],
-        "kubeproof.conformance.conform": ["hazards.yaml", "plans/*/*.yaml"],
+        "kubeproof.conformance.conform": ["plans/*/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
         "kubeproof.conformance.systems.kubernetes.inputs": ["kinds.toml"],
         "kubeproof.conformance.nodes": ["*.schema.json"],

@@ -1,42 +1,44 @@
 """The fault-injection campaign of `kubeproof conform`, for a real controller manager or scheduler.
 
 It schedules tests like an operator's campaign (operators/campaign.py), but does not learn expected states: the oracles of
-tester.py decide. Released Kubernetes is known to violate some properties under certain faults. These *hazards* are listed in
-hazards.yaml and in the plans, and do not fail a test unless the user passes `--forbid`.
+tester.py decide. Released Kubernetes is known to violate some properties under certain faults. These *hazards* excuse the
+findings that their causes fit (excuses/hazards), unless the user passes `--forbid`.
 """
 
 from __future__ import annotations
 
 import shlex
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.components import Component, add_flags, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
-from kubeproof.conformance.conform.explanations import EXPLAINED, is_cut_off
+from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
+from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
+from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
+from kubeproof.conformance.conform.excuses.scene import Scene, identify_release
 from kubeproof.conformance.conform.scripts import SCRIPT_FLAGS
 from kubeproof.conformance.conform.survey import select_for_survey
-from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester, list_findings
+from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
+from kubeproof.conformance.operators.harness.record import Record, find_witness
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
-from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import list_triggered_faults
-from kubeproof.conformance.operators.plan import Plan, read_hazards
+from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.tester import Comparison, Outcome
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import Excuse, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.release import Older
-
-HAZARDS = Path(__file__).with_name("hazards.yaml")
 
 
 class ComponentUnderTest(NamedTuple):
@@ -62,14 +64,16 @@ class ComponentCampaign(Campaign):
         plan = plan._replace(release=options.choose_release(plan.release))
         self.name = name
         self.subject = subject
-        self.hazards = {name: hazard for name, hazard in read_known_hazards(plan).items() if name not in subject.forbidden}
+        hazards = select_hazards(plan, subject.component)
+        self.hazards = {name: hazard for name, hazard in hazards.items() if name not in subject.forbidden}
+        self.expected = {name: entry for name, entry in plan.hazards.items() if name not in subject.forbidden}
+        """The user's own hazards."""
         self.comparisons: dict[Case, Comparison] = {}
-        self.cut_off = ""
-        """A write for whose explanation the search has reached its limit, if any."""
         self.timer_s = get_batching_s(plan.replaces)
         operator = make_operator(plan, subject, options.upgrade_from)
         require_features(operator)
         tester = ComponentTester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs)
+        tester.hazards = [*self.hazards.values()]
         tester.custom = subject.custom
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)
@@ -84,20 +88,21 @@ class ComponentCampaign(Campaign):
         """Return the checked properties. Tests run to their ends, so one violation leaves the others checked."""
         names = [*PROPERTIES, *(invariant.name for invariant in self.plan.invariants), *sorted(self.checked_rules)]
         account = Account(checked=names if self.samples else [], outside=dict(self.unchecked_rules))
-        for name, hazard in self.hazards.items():
+        release = identify_release(self.operator, self.probe) if self.probe else None
+        effects = {name: hazard.effect for name, hazard in self.hazards.items() if hazard.releases.include(release)}
+        effects |= {name: entry.effect for name, entry in self.expected.items()}
+        for name, effect in effects.items():
             if name in names or name in account.outside:
-                account.outside[name] = f"Kubernetes does not guarantee it: {hazard.effect}"
+                account.outside[name] = f"Kubernetes does not guarantee it: {effect}"
         # A specification that does not describe a feature only does not apply.
         for name, reason in self.unchecked_rules.items():
-            if name in load_all_rules() and name not in self.hazards:
+            if name in load_all_rules():
                 account.gaps.append(Gap(GapKind.UNREAD, f"{name} was not checked: {reason}", (name,)))
-        if self.cut_off:
-            account.gaps.append(Gap(GapKind.LIMIT, f"{EXPLAINED} was not checked: {self.cut_off}", (EXPLAINED,)))
         return account
 
     def _require_usable(self, outcome: Outcome) -> Outcome:
         record = outcome.record
-        if record.unserved and list_findings(record, outcome.broken):
+        if record.unserved and outcome.findings:
             raise Unsupported(f"{record.title} asks for {', '.join(record.unserved)}, which the cluster does not serve")
         if record.ending.reason == "exit" and record.ending.step and not record.denied:
             return outcome  # The component has started, and the API server has accepted what makes it crash.
@@ -109,30 +114,43 @@ class ComponentCampaign(Campaign):
         return super()._select_cases(cases)
 
     def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
-        if is_cut_off(reason := outcome.record.unchecked_rules.get(EXPLAINED, "")):
-            self.cut_off = reason
+        for gap in self._list_starved_gaps(outcome):
+            self.gaps.setdefault((gap.kind, gap.properties), gap)
         if outcome.comparison:
             self.comparisons[entry.case] = outcome.comparison
         super()._decide(entry, outcome, is_replay=is_replay)
 
+    def _list_starved_gaps(self, outcome: Outcome) -> Iterator[Gap]:
+        """Yield a gap for each wrong write of a starved run. The run is repeated, but the write need not recur."""
+        if not is_starved(outcome.record):
+            return
+        violations, _ = self._split_excused(outcome)
+        for finding in violations:
+            witness = find_witness(finding)
+            if witness and witness.write:
+                reason = f"in a run that was repeated since the leader lost its Lease, {finding.message}"
+                yield Gap(GapKind.UNSETTLED, reason, (finding.property,))
+
     def _check_outcome(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
-        record = outcome.record
-        findings = [] if is_starved(record) else list_findings(record, outcome.broken)
-        faults = list_triggered_faults(record)
-        if faults:
-            findings = [finding for finding in findings if identify(finding) not in self._find_ids_without_faults()]
-        known = [
-            finding
-            for finding in findings
-            if finding.property in self.hazards and self.hazards[finding.property].is_expected(faults)
-        ]
-        findings, accepted = self._split_accepted(findings, record)
-        passed = Pass(
-            accepted=accepted,
-            followers=outcome.followers,
-            hazards=[finding.property for finding in known],
-        )
-        return [finding for finding in findings if finding not in known], passed
+        if is_starved(outcome.record):
+            return [], Pass()
+        violations, passed = self._split_excused(outcome)
+        reported = self._find_ids_without_faults() if list_triggered_faults(outcome.record) else set()
+        return [finding for finding in violations if identify(finding) not in reported], passed
+
+    def _split_excused(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
+        """Return the findings that neither a hazard nor the user excuses, and a summary of the others."""
+        findings = [self._accept_expected(finding, outcome.record) for finding in outcome.findings]
+        hazards = sorted({finding.property for finding in findings if finding.excuse})
+        findings, accepted = self._split_accepted(findings, outcome.record)
+        passed = Pass(accepted=accepted, followers=outcome.followers, hazards=hazards)
+        return [finding for finding in findings if not finding.excuse], passed
+
+    def _accept_expected(self, finding: Effect, record: Record) -> Effect:
+        entry = self.expected.get(finding.property)
+        if entry and entry.is_expected(list_triggered_faults(record)):
+            return accept(finding, finding.property, entry.effect)
+        return finding
 
     def _find_ids_without_faults(self) -> set[str]:
         """Return the ids of the findings that occur without any fault. They are reported once, and not for each test."""
@@ -143,8 +161,8 @@ class ComponentCampaign(Campaign):
         return False
 
     def _make_resume_key(self) -> object:
-        hazards = sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
-        return super()._make_resume_key(), hazards, *sorted(self.subject.custom)
+        expected = sorted((name, sorted(entry.when)) for name, entry in self.expected.items())
+        return super()._make_resume_key(), sorted(self.hazards), expected, *sorted(self.subject.custom)
 
 
 def build_replay_command(subject: ComponentUnderTest, options: Options, selection: Sequence[str]) -> list[str]:
@@ -166,9 +184,13 @@ def build_replay_command(subject: ComponentUnderTest, options: Options, selectio
     return [*words, "--", shutil.which(program) or program, *arguments]
 
 
-def read_known_hazards(plan: Plan) -> dict[str, Hazard]:
-    """Return the hazards of every plan, and those of this one."""
-    return {**read_hazards(str(HAZARDS)), **plan.hazards}
+def select_hazards(plan: Plan, component: Component) -> dict[str, Excuse[Scene]]:
+    """Return the hazards of every plan, and those of this one if it ships. The user's own take their place."""
+    hazards = [*HAZARDS, *HAZARDS_BY_SCRIPT.get(plan.script or "", ())]
+    for name, path in component.find_plans().items():
+        if path.resolve() == Path(plan.file).resolve():
+            hazards += HAZARDS_BY_PLAN.get(name, ())
+    return {hazard.id: hazard for hazard in hazards if hazard.id not in plan.hazards}
 
 
 def make_operator(plan: Plan, subject: ComponentUnderTest, older: tuple[str, ...] = ()) -> Operator:

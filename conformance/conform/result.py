@@ -13,23 +13,27 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
-from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, read_known_hazards
+from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_hazards
 from kubeproof.conformance.conform.components import Component, find_version
+from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.scripts import make_script_plan
 from kubeproof.conformance.conform.versions import Unsupported
 from kubeproof.conformance.operators.harness.faults import describe
-from kubeproof.conformance.operators.hazards import Hazard
+from kubeproof.conformance.operators.harness.scripts import load_script
 from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.result import run_campaign
+from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.campaign import (
     ComponentDetails,
     FaultRow,
     KnownHazard,
     ReferenceDifference,
 )
+from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known, suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -44,8 +48,8 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
     try:
         campaign = ComponentCampaign(name, _read(name, subject.component), subject, options, limits)
         result = run_campaign(campaign, KIND)
-    except Unsupported as gap:
-        return Result(name, KIND, Verdict.UNKNOWN, None, str(gap))
+    except Unsupported as problem:
+        return report_gap(name, KIND, Gap(GapKind.UNREAD, str(problem)))
     hazards = [*_list_hazards(campaign)]
     details = ComponentDetails(
         component=subject.component.name,
@@ -64,11 +68,14 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
 
 def require_hazards(names: Iterable[str], plans: Iterable[str], component: Component) -> None:
     """Raise InvalidInput unless each name is a hazard of some plan. A plan that cannot be read gets a result of its own."""
-    known: dict[str, Hazard] = {}
-    for plan in plans:
+    known: list[str] = []
+    for name in plans:
         with suppress(InvalidInput):
-            known |= read_known_hazards(_read(plan, component))
-    require_known("--forbid", names, known)
+            plan = _read(name, component)
+            known += [*select_hazards(plan, component), *plan.hazards]
+            if plan.script:
+                known += [rule.id for rule in load_script(plan.script).hazards]
+    require_known("--forbid", names, dict.fromkeys(known))
 
 
 def _read(name: str, component: Component) -> Plan:
@@ -92,12 +99,12 @@ def _read(name: str, component: Component) -> Plan:
 def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
     """Yield the known hazards that have occurred, each with its simplest test."""
     kinds = campaign.samples[0].kinds if campaign.samples else {}
-    for name, hazard in campaign.hazards.items():
+    for name, hazard in (campaign.hazards | campaign.expected).items():
         if cases := [entry.case for entry in campaign.ledger.list_with_status(Status.PASSED) if name in _get_hazards(entry)]:
             yield KnownHazard(
                 id=name,
                 effect=hazard.effect,
-                when=sorted(hazard.when),
+                when=list_conditions(hazard) if isinstance(hazard, Excuse) else sorted(hazard.when),
                 see=hazard.see,
                 fault=", then ".join(describe(fault, kinds, campaign.operator.title) for fault in cases[0].faults) or None,
                 faults=[*map(str, cases)],

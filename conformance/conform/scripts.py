@@ -9,7 +9,6 @@ from __future__ import annotations
 from kubeproof.conformance.conform.components import Component
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.scripts import list_actions, load_script
-from kubeproof.conformance.operators.hazards import Condition, Hazard
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.systems.kubernetes.rules.nodes import ENDED_MAX, LARGE
 from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Decide, Script, Send, Wait
@@ -17,17 +16,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.control_plane.names import SCHEDULER, get_flag_name
 
 PREFIX = "scripted-"
-ALWAYS: frozenset[Condition] = frozenset({"always"})
-ONLY_RELEASED = {
-    # pkg/controller/serviceaccount/tokens_controller.go, syncServiceAccount
-    "accounts": {"tokens_stay": "The removal of a service account also deletes a new token of its successor of the same name."},
-    "assumed-pods": {
-        "pods_that_fit_are_bound": "A pod keeps waiting for the volume that was chosen before its claim got another."
-    },
-    "churn": {"pods_that_fit_are_bound": "A pod that the anti-affinity of another repels is not retried when a node is deleted."},
-    "unblocked-rivals": {"pods_that_fit_are_bound": "A terminating pod holds capacity while its binding waits for a volume."},
-}
-"""For each script, the hazards that releases have in it, and the reference has not."""
 SCRIPT_FLAGS = {
     "ended-pods": (f"--terminated-pod-gc-threshold={ENDED_MAX}",),
     "zones": ("--node-monitor-grace-period=1000s", f"--large-cluster-size-threshold={LARGE}"),
@@ -49,7 +37,6 @@ def make_script_plan(plan: str, component: Component) -> Plan | None:
     if not (replaces := _list_replaced(script, component)):
         return None
     steps = tuple(map(_make_step, list_actions(script)))
-    effects = {rule.id: f"This script refutes: {rule.sentence}" for rule in script.hazards} | ONLY_RELEASED.get(name, {})
     return Plan(
         file=plan,
         setup=(),
@@ -61,7 +48,6 @@ def make_script_plan(plan: str, component: Component) -> Plan | None:
         invariants=(),
         accepted=frozenset(),
         replaces=replaces,
-        hazards={id_: Hazard(ALWAYS, effect) for id_, effect in effects.items()},
         script=name,
     )
 

@@ -1,9 +1,7 @@
-"""Known hazards: properties that released Kubernetes is known to violate under certain conditions.
+"""The conditions that faults bring about, and the violations that a plan expects under them.
 
-For example, Kubernetes does not fence a former leader, so its late writes can do harm. `kubeproof conform` must tell such known
-flaws from new ones. A `Hazard` lists the conditions under which its violation is expected, such as `former-leader` or
-`stale-cache`, and `CONDITIONS_BY_FAULT` says which conditions each injected fault creates. Under any other fault, the same
-violation is a failure.
+For example, Kubernetes does not fence a former leader, so its late writes can do harm. The `hazards` of a plan name conditions
+such as `former-leader` or `stale-cache`, and so do the hazards of releases (conform/excuses/hazards).
 """
 
 from __future__ import annotations
@@ -39,8 +37,8 @@ CONDITIONS_BY_FAULT: Mapping[FaultKind, tuple[Condition, ...]] = {
 }
 
 
-class Hazard(NamedTuple):
-    """A violation that is expected `when` one of these conditions is met. `see` names a page or a report about it."""
+class ExpectedViolation(NamedTuple):
+    """An entry of a plan's `hazards`: the user accepts each violation of a property `when` one of these conditions is met."""
 
     when: frozenset[Condition]
     effect: str
@@ -48,9 +46,16 @@ class Hazard(NamedTuple):
 
     def is_expected(self, faults: Sequence[Fault]) -> bool:
         """Whether these faults bring about one of its conditions."""
-        met = {condition for fault in faults for condition in CONDITIONS_BY_FAULT[fault.kind]}
-        # While a lost response is handled, no event is delivered. So with two of them, the first one's event is late.
-        lost = [fault for fault in faults if fault.kind == "lose-response"]
-        if {"stale-cache", "error"} <= met or len(lost) > 1:
-            met.add("stale-error")
-        return "always" in self.when or bool(self.when & met)
+        return bool(self.when & collect_conditions(faults))
+
+
+def collect_conditions(faults: Sequence[Fault]) -> set[Condition]:
+    """Return the conditions that some faults bring about."""
+    met: set[Condition] = {"always"}
+    for fault in faults:
+        met.update(CONDITIONS_BY_FAULT[fault.kind])
+    # While a lost response is handled, no event is delivered. So with two of them, the first one's event is late.
+    lost = [fault for fault in faults if fault.kind == "lose-response"]
+    if {"stale-cache", "error"} <= met or len(lost) > 1:
+        met.add("stale-error")
+    return met

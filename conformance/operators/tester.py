@@ -77,6 +77,8 @@ class Outcome(NamedTuple):
     notes: Sequence[str] = ()
     followers: Sequence[tuple[int, Fault]] = ()
     comparison: Comparison | None = None
+    findings: Sequence[Effect] = ()
+    """What is wrong in the test of a component, with the excuses that fit. The campaign of an operator checks the record."""
 
 
 class Tester:
@@ -157,8 +159,8 @@ class InvariantMonitor:
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         """Note the invariants that do not hold after a write. None of them ends the test."""
         for candidate in self._invariants:
-            is_affected = self._is_first or write.key.resource in map(_name_resource, candidate.kinds)
-            if not candidate.is_eventual and is_affected and not candidate.holds(partial(_list_objects, objects)):
+            is_affected = self._is_first or write.key.resource in map(name_resource, candidate.kinds)
+            if not candidate.is_eventual and is_affected and not candidate.holds(partial(list_objects, objects)):
                 self.broken.setdefault(candidate.name, write.step)
         self._is_first = False
         return ()
@@ -168,7 +170,7 @@ class InvariantMonitor:
         due = [candidate for candidate in self._invariants if candidate.step in (None, step)]
         eventual = [candidate for candidate in due if candidate.is_eventual and step]
         objects = {key: value for key, value in {**self._setup, **state}.items() if value} if eventual else {}
-        return [candidate.name for candidate in eventual if not candidate.holds(partial(_list_objects, objects))]
+        return [candidate.name for candidate in eventual if not candidate.holds(partial(list_objects, objects))]
 
     def check_states(self, record: Record) -> None:
         """Note the invariants that the converged states of a test do not meet."""
@@ -234,10 +236,12 @@ def become_worker() -> None:
             os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
-def _name_resource(kind: Kind) -> str:
+def name_resource(kind: Kind) -> str:
+    """Return the resource of a kind as keys have it."""
     return f"{kind.plural}.{kind.group}" if kind.group else kind.plural
 
 
-def _list_objects(objects: Mapping[Key, Object], kind: Kind) -> list[Object]:
-    resource = _name_resource(kind)
+def list_objects(objects: Mapping[Key, Object], kind: Kind) -> list[Object]:
+    """Return the objects of a kind."""
+    resource = name_resource(kind)
     return [value for key, value in objects.items() if key.resource == resource]

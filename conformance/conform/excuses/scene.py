@@ -14,8 +14,9 @@ from kubeproof.conformance.conform.specifications.views import Views, get_kind
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.scripts import find_due_rules, load_script
 from kubeproof.conformance.run.findings import Excuse, Finding, Version, apply_excuses
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.release import MIXED, Release
 
@@ -48,6 +49,9 @@ class Scene:
         """The step after the last check of a converged state at which the object was right."""
         self.start = sum(write.step < self.first_step for write in self.recorded)
         """The position at the start of that step."""
+        self.has_race = not all(earlier.rests for earlier in operator.steps[: max(step - 1, 0)][self.first_step - 1 :])
+        """Whether a step has followed another without a rest since then. That races with the component as `next-step` does."""
+        self.release = identify_release(operator, record)
 
     def get(self, key: Key) -> Object | None:
         """Return an object as it is at the end of the step, or as it was when it was removed."""
@@ -62,12 +66,20 @@ class Scene:
             if write.replica and write.key == key and write.step == self.step:
                 yield position, write
 
+    def list_positions(self, value: Object, change: str | None = None) -> list[int]:
+        """Return the positions of all writes of an object, or of those that make one kind of change."""
+        positions = [position for position, write in enumerate(self.history) if uid(write.value) == uid(value)]
+        return [position for position in positions if change in (None, self.history[position].change)]
+
     def list_unobserved(self, position: int) -> Sequence[RecordedWrite]:
         """Return the earlier writes that a replica may not have observed when it made the write at a position."""
         return self.recorded[self.recorded[position].observed : position]
 
     def _find_first_step(self, operator: Operator, wrong_steps: Collection[int | None]) -> int:
         joined = {number for number, step in enumerate(operator.steps, 1) if not step.rests}
+        if operator.script:
+            script = load_script(operator.script)
+            joined.update(step for step in range(1, self.step) if not find_due_rules(script, step))
         for fault in self.faults:
             joined.update(range(fault.step, fault.step + fault.span - 1))
         first = self.step
@@ -89,7 +101,7 @@ def excuse_findings(
         step = record.ending.step if finding.step is None else finding.step
         wrong_steps = {other.step for other in findings if _is_same(other, finding)}
         scene = Scene(operator, setup, record, step, wrong_steps)
-        excused.append(apply_excuses(finding, excuses, identify_release(operator, record), scene))
+        excused.append(apply_excuses(finding, excuses, scene.release, scene))
     return excused
 
 

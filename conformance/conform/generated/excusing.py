@@ -5,32 +5,17 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.conform.campaign import HAZARDS as HAZARDS_FILE
 from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
 from kubeproof.conformance.conform.excuses.scene import Scene, excuse_findings
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED, list_findings
 from kubeproof.conformance.operators.effects import Effect
-from kubeproof.conformance.operators.harness.inputs import Fault, Operator
+from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key, Record
-from kubeproof.conformance.operators.plan import read_hazards
 from kubeproof.conformance.operators.properties import CONVERGES
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse
+from kubeproof.conformance.run.findings import Excuse
 from kubeproof.impl.apiserver.strategy import Object
 
-_LISTED = read_hazards(str(HAZARDS_FILE))
-
-
-def _is_expected(finding: Effect, scene: Scene) -> bool:
-    races = [Fault("next-step", scene.step)] if scene.first_step < scene.step else []
-    return _LISTED[finding.property].is_expected([*scene.faults, *races])
-
-
-def list_conditions(excuse: Excuse[Scene]) -> list[str]:
-    """Return the conditions under which a flaw occurs, for output."""
-    return sorted(_LISTED[excuse.id].when) if excuse.id in _LISTED else ["always"]
-
-
-HAZARDS = [Excuse(name, hazard.effect, (name,), ALL_RELEASES, _is_expected, hazard.see) for name, hazard in _LISTED.items()]
 EXCUSES = (*HAZARDS, *KNOWN_BUGS)
 REWRITES_MAX = 100
 """No step needs so many writes of one object, since the workloads of the grammar are small."""
@@ -41,7 +26,7 @@ def check_record(
 ) -> list[Effect]:
     """Return the findings of a run, in the order of their steps."""
     findings = []
-    for finding in list_findings(record, {}):
+    for finding in list_findings(record):
         if finding.property == CONVERGES:
             findings.append(finding._replace(objects=_list_rewritten(record)))
         # A step was chosen for one state. A fault or a tie may rightly lead to another, in which it is rejected.

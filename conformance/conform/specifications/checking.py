@@ -67,6 +67,12 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     return Refinement(frozenset(checked), findings, unchecked)
 
 
+def is_action(oracle: Oracle, write: Write, objects: Objects) -> bool:
+    """Whether a specification describes a write in a state, and has an action for it."""
+    decision = _Checker(oracle, Views({}, ())).decide(objects, write)
+    return decision is not None and decision.rejection is None
+
+
 def _make_finding(name: str, description: str, rejection: NotAllowed, write: RecordedWrite, witness: Witness) -> RuleFinding:
     guard = None
     if rejection.action and rejection.guard:
@@ -97,7 +103,7 @@ class _Checker:
         for index, write in enumerate(self._views.writes):
             if write.actor != CONTROLLER_MANAGER and write.actor not in self._oracle.controllers:
                 continue
-            decision = self._decide(self._views.get_present(index), write)
+            decision = self.decide(self._views.get_present(index), write)
             if decision and decision.rejection:
                 decision = self._reconsider(index, decision)
             if decision:
@@ -107,7 +113,7 @@ class _Checker:
         """Return the decision about a write that the present state does not justify."""
         write = self._views.writes[index]
         for relabelled in self._views.list_relabelled(index):
-            if (decision := self._decide(self._views.get_present(index), relabelled)) and not decision.rejection:
+            if (decision := self.decide(self._views.get_present(index), relabelled)) and not decision.rejection:
                 return decision
         caveat = rejected.caveat
         for objects in self._views.list_stale(index, self._oracle.cached):
@@ -121,7 +127,8 @@ class _Checker:
             caveat = "the user agent of the request names no controller"
         return rejected._replace(caveat=caveat)
 
-    def _decide(self, objects: Objects, write: Write) -> _Decision | None:
+    def decide(self, objects: Objects, write: Write) -> _Decision | None:
+        """Return the decision about a write in one state, or None if the specification says nothing about it."""
         excerpt = self._oracle.select(objects, write)
         return self._explain(excerpt, objects) if excerpt else None
 

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Operator, OwnContainer, Step
 from kubeproof.conformance.operators.harness.variables import LEAVES_CLUSTER, LOADS_CODE
-from kubeproof.conformance.operators.hazards import CONDITIONS, Hazard
+from kubeproof.conformance.operators.hazards import CONDITIONS, ExpectedViolation
 from kubeproof.conformance.operators.installation import define_missing, make_namespace
 from kubeproof.conformance.operators.plan.deploy import DeployReader
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value
@@ -34,7 +34,7 @@ from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER,
 from kubeproof.impl.node.stand_in import Rule
 from kubeproof.impl.release import MIXED, Release
 
-__all__ = ["Plan", "format_step", "parse_plan", "read_hazards", "read_plan"]
+__all__ = ["Plan", "format_step", "parse_plan", "read_plan"]
 
 KEYS = (
     "setup",
@@ -68,7 +68,7 @@ class Plan(NamedTuple):
     accepted: frozenset[str]
     replaces: tuple[str, ...] = ()
     """The built-in components that the tested command stands in for."""
-    hazards: Mapping[str, Hazard] = {}
+    hazards: Mapping[str, ExpectedViolation] = {}
     release: Release | None = None
     script: str = ""
     container: OwnContainer | None = None
@@ -110,12 +110,6 @@ def read_plan(file: str) -> Plan:
 def parse_plan(value: Object, name: str) -> Plan:
     """Check a plan that stands in no file. Raises InvalidInput."""
     return _Reader(name, Origin(name)).read_document(value)
-
-
-def read_hazards(file: str) -> dict[str, Hazard]:
-    """Read a file that has only the `hazards` of a plan. Raises InvalidInput."""
-    [document] = read_documents(file, Limits())
-    return _Reader(file, document.origin).read_hazards(document.value["hazards"])
 
 
 class _Reader(FieldReader):
@@ -225,17 +219,17 @@ class _Reader(FieldReader):
                 raise self.make_error(field, explain_unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *ALL_ACCOUNTS)))
         return tuple(dict.fromkeys(names))
 
-    def read_hazards(self, value: Any) -> dict[str, Hazard]:
+    def read_hazards(self, value: Any) -> dict[str, ExpectedViolation]:
         if not isinstance(value, dict | None):
             raise self.make_error(
                 ("hazards",), f"expected the names of properties with their hazards, got {describe_value(value)}"
             )
         return {name: self.read_hazard(("hazards", name), given) for name, given in (value or {}).items()}
 
-    def read_hazard(self, field: Field, value: Any) -> Hazard:
+    def read_hazard(self, field: Field, value: Any) -> ExpectedViolation:
         if not isinstance(value, dict):
             raise self.make_error(field, f"expected `when` and `effect`, got {describe_value(value)}")
-        self.read_mapping(field, value, Hazard._fields)
+        self.read_mapping(field, value, ExpectedViolation._fields)
         when = value.get("when")
         conditions: list[Any] = when if isinstance(when, list) and when else [when]
         for condition in conditions:
@@ -244,7 +238,9 @@ class _Reader(FieldReader):
                     (*field, "when"), f"expected some of {', '.join(CONDITIONS)}, got {describe_value(condition)}"
                 )
         see = self.read_text((*field, "see"), value["see"], "a page or a report") if "see" in value else None
-        return Hazard(frozenset(conditions), self.read_text((*field, "effect"), value.get("effect"), "a sentence"), see)
+        return ExpectedViolation(
+            frozenset(conditions), self.read_text((*field, "effect"), value.get("effect"), "a sentence"), see
+        )
 
 
 def _list_defined_kinds(value: Object) -> Iterator[Kind]:

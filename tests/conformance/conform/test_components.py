@@ -9,7 +9,7 @@ from kubeproof.conformance.conform.components import COMPONENTS, VERSION, add_fl
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator
 from kubeproof.conformance.operators.harness.replacement import Replacement
-from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, Hazard
+from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, ExpectedViolation
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -83,11 +83,11 @@ def test_each_fault_has_conditions():
 
 
 def test_a_hazard_is_expected_only_under_its_conditions():
-    hazard = Hazard(frozenset({"former-leader"}), "")
+    hazard = ExpectedViolation(frozenset({"former-leader"}), "")
     assert hazard.is_expected([Fault("down", 1), Fault("pause", 1)])
     assert not hazard.is_expected([Fault("down", 1), Fault("hold", 1)])
     assert not hazard.is_expected([])
-    assert Hazard(frozenset({"always"}), "").is_expected([])
+    assert ExpectedViolation(frozenset({"always"}), "").is_expected([])
 
 
 @pytest.mark.parametrize(
@@ -115,7 +115,7 @@ def test_the_rules_know_the_profiles_of_a_configuration():
 
 
 def test_a_hazard_may_need_both_a_stale_cache_and_an_error():
-    hazard = Hazard(frozenset({"stale-error"}), "")
+    hazard = ExpectedViolation(frozenset({"stale-error"}), "")
     assert hazard.is_expected([Fault("lag", 1), Fault("lose-response", 1)])
     assert not hazard.is_expected([Fault("lag", 1), Fault("hold", 1)])
     assert not hazard.is_expected([Fault("reject", 1)])

@@ -1,10 +1,10 @@
-"""The plans that ship, and the hazards that they declare."""
+"""The plans that ship, and their hazards."""
 
 from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.conform.campaign import read_known_hazards
+from kubeproof.conformance.conform.campaign import select_hazards
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.scripts import list_scripts
 from kubeproof.conformance.conform.specifications.checking import ORACLES
@@ -30,11 +30,12 @@ def test_a_plan_has_a_title_a_goal_and_hazards_of_real_properties(component, pat
 
     plan = read_plan(str(path))
     assert plan.replaces
+    assert not plan.hazards, "they would excuse any violation: add them to conform/excuses/hazards/shipped.py"
     assert all(map(component.can_replace, plan.replaces))
     assert any(invariant.is_eventual for invariant in plan.invariants)
 
     properties = {*load_all_rules(), *(oracle.name for oracle in ORACLES), *(invariant.name for invariant in plan.invariants)}
-    for name, hazard in read_known_hazards(plan).items():
+    for name, hazard in select_hazards(plan, component).items():
         assert name in properties
         if hazard.see and not hazard.see.startswith("https://"):
             assert (DOCS / hazard.see).is_file()

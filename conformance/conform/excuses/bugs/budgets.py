@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_witness, get_wrong, is_right_without
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses
+from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong, is_right_without
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.conform.specifications.views import get_kind
 from kubeproof.conformance.operators.harness.record import RecordedWrite

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_witness
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses
+from kubeproof.conformance.conform.excuses.queries import get_witness
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.run.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, controller, labels, uid

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_witness, get_wrong, list_withheld
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses
+from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong, list_withheld
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.run.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, find_tolerations, node_of, taints, uid

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import product
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_wrong
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
+from kubeproof.conformance.conform.excuses.queries import get_wrong
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.operators.harness.record import RecordedWrite
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, uid

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from http import HTTPStatus
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_witness, leaves, list_withheld, undo
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses
+from kubeproof.conformance.conform.excuses.queries import get_witness, leaves, list_withheld, undo
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.operators.harness.record import RecordedWrite

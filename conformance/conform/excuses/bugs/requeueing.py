@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.conform.excuses.bugs.openings import list_openings
-from kubeproof.conformance.conform.excuses.bugs.queries import get_wrong, leaves
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses, until
+from kubeproof.conformance.conform.excuses.queries import get_wrong, leaves
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.run.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_wrong, has_rejection, list_withheld
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses, until
+from kubeproof.conformance.conform.excuses.queries import get_wrong, has_rejection, list_withheld
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.run.findings import ALL_RELEASES

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.conform.excuses.bugs.queries import get_wrong
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses, until
+from kubeproof.conformance.conform.excuses.queries import get_wrong
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.impl.release import Older

@@ -22,8 +22,3 @@ invariants:
     eventually: >-
       objects("volumeattachments").size() == objects("pods").size()
       && objects("nodes").all(n, n.status.?volumesAttached.orValue([]).size() == objects("pods").size())
-hazards:
-  attachment_follows_pod:
-    when: [former-leader]
-    effect: A former leader attaches a volume for a pod that is gone, and its successor does not detach it.
-    see: findings/former-leader.md

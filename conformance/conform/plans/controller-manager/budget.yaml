@@ -18,8 +18,3 @@ invariants:
     b.status.disruptionsAllowed < objects("pods").filter(p, !has(p.metadata.deletionTimestamp)).size())
   pods_are_counted:
     eventually: objects("poddisruptionbudgets").all(b, b.status.currentHealthy == objects("pods").size())
-hazards:
-  allows_only_spare_pods:
-    when: [former-leader]
-    effect: A former leader that still caches an evicted pod allows one more eviction.
-    see: findings/former-leader.md

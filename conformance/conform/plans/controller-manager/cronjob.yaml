@@ -18,12 +18,3 @@ invariants:
   one_job_at_a_time: objects("jobs").size() <= 1
   knows_its_job:
     eventually: objects("cronjobs").all(c, c.?status.?active.orValue([]).size() == 1)
-hazards:
-  knows_its_job:
-    when: [restart, error]
-    effect: A Job that is missing in the status of its CronJob is never adopted.
-    see: findings/jobs-after-a-failover.md
-  one_job_at_a_time:
-    when: [restart, error, stale-cache]
-    effect: A second Job starts if the cached status of the CronJob lacks the first.
-    see: findings/jobs-after-a-failover.md

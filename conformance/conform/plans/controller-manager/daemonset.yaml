@@ -28,12 +28,3 @@ invariants:
     eventually: >-
       objects("pods").map(p, p.spec.containers[0].image) == ["agent:2", "agent:2"]
       && objects("daemonsets").all(d, d.status.numberReady == 2)
-hazards:
-  one_pod_on_a_node:
-    when: [former-leader]
-    effect: A former leader creates a pod for a node to which its successor has given one.
-    see: findings/former-leader.md
-  one_pod_serves:
-    when: [former-leader, stale-error]
-    effect: Two leaders, or one whose deletion has timed out, delete the pods of both nodes, so that none serves.
-    see: findings/former-leader.md

@@ -35,8 +35,3 @@ invariants:
     eventually: >-
       objects("replicasets").all(r, !has(r.metadata.deletionTimestamp))
       && objects("statefulsets").all(s, !("foregroundDeletion" in s.metadata.finalizers))
-hazards:
-  orphan_is_kept:
-    when: [stale-cache]
-    effect: The garbage collector deletes an orphan that it has not cached when its owner is deleted.
-    see: findings/garbage-collector-stale-graph.md

@@ -20,16 +20,3 @@ invariants:
     eventually: objects("jobs").all(j, has(j.status.completionTime))
   pods_are_released:
     eventually: objects("pods").all(p, !has(p.metadata.finalizers))
-hazards:
-  one_pod_works:
-    when: [former-leader]
-    effect: A former leader creates a pod although one of its successor runs.
-    see: findings/former-leader.md
-  successes_are_real:
-    when: [former-leader]
-    effect: A former leader counts a success twice, and completes the Job with work undone.
-    see: findings/jobs-after-a-failover.md
-  pods_are_released:
-    when: [former-leader]
-    effect: A pod that a former leader creates for a finished Job keeps its finalizer until it is deleted.
-    see: findings/former-leader.md

@@ -23,8 +23,3 @@ invariants:
   lost_pod_is_not_removed: objects("pods").exists(p, p.metadata.name == "lost")  # it may still run
   lost_pod_is_evicted:
     eventually: objects("pods").all(p, p.metadata.name != "lost" || has(p.metadata.deletionTimestamp))
-hazards:
-  healthy_pod_is_kept:
-    when: [stale-cache]
-    effect: A controller that misses the heartbeats of a healthy node declares it unreachable, and its pods are evicted.
-    see: findings/kube-controller-manager.md

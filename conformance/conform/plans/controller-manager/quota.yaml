@@ -13,12 +13,3 @@ invariants:
     || int(q.status.used.pods) >= objects("pods").filter(p, !has(p.metadata.deletionTimestamp)).size())
   usage_is_exact:
     eventually: objects("resourcequotas").all(q, has(q.status.used) && int(q.status.used.pods) == objects("pods").size())
-hazards:
-  usage_is_not_too_low:
-    when: [stale-cache]
-    effect: The controller overwrites the usage with the count of its cached pods, so that more are admitted than the quota allows.
-    see: findings/quota-recount.md
-  usage_is_exact:
-    when: [stale-cache]
-    effect: A usage that was computed from a stale cache stays wrong until the next resync, for up to five minutes.
-    see: findings/quota-recount.md

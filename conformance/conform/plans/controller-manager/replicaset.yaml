@@ -20,8 +20,3 @@ invariants:
     eventually: >-
       objects("replicasets").all(r, objects("pods").size() == r.spec.replicas
       && r.status.?readyReplicas.orValue(0) == r.spec.replicas)
-hazards:
-  at_most_one_pod:
-    when: [former-leader]
-    effect: A former leader replaces the lost pod, too.
-    see: findings/former-leader.md

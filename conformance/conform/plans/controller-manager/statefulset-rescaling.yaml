@@ -24,9 +24,3 @@ steps:
 invariants:
   has_its_pod:
     eventually: objects("statefulsets").all(s, objects("pods").size() >= s.spec.replicas)
-hazards:
-  has_its_pod: &pod_short
-    when: [always]
-    effect: The StatefulSet stays a pod short, since the deletion of the pod's stale claim starts no sync.
-    see: findings/statefulset-missing-pod.md
-  ordinals_are_complete: *pod_short

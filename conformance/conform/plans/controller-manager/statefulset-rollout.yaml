@@ -31,12 +31,3 @@ invariants:
     eventually: >-
       objects("pods").map(p, p.spec.containers[0].image) == ["db:2", "db:2"]
       && objects("statefulsets").all(s, s.status.?readyReplicas.orValue(0) == 2)
-hazards:
-  updated_pods_stay:
-    when: [former-leader]
-    effect: The deletion of a pod has no uid, so that of a former leader hits the updated pod of the same name.
-    see: findings/statefulset-deletion-by-name.md
-  one_pod_serves:
-    when: [former-leader]
-    effect: A former leader repeats the deletions of the rollout without waiting for the pods, so that none serves.
-    see: findings/statefulset-deletion-by-name.md

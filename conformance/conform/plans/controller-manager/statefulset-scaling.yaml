@@ -26,15 +26,3 @@ invariants:
     eventually: objects("statefulsets").all(s, objects("pods").size() == s.spec.replicas)
   claims_follow_replicas:
     eventually: objects("statefulsets").all(s, objects("persistentvolumeclaims").size() == s.spec.replicas)
-hazards:
-  claims_are_kept:
-    when: [former-leader]
-    effect: A former leader that observes a new pod before the new replicas deletes it, and its claim follows.
-    see: findings/statefulset-deleted-claim.md
-  pods_follow_replicas: &no_sync
-    when: [stale-cache]
-    effect: >-
-      No event of a claim starts a sync. So a pod that a former leader has deleted with its claim is not created again,
-      and in 1.36 a StatefulSet waits for its backoff after its watch of claims has lagged.
-    see: findings/statefulset-missing-pod.md
-  claims_follow_replicas: *no_sync

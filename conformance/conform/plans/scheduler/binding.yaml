@@ -11,8 +11,3 @@ invariants:
   node_is_not_overcommitted: objects("pods").filter(p, has(p.spec.nodeName)).size() <= 1
   one_pod_is_bound:
     eventually: objects("pods").exists(p, has(p.spec.nodeName))
-hazards:
-  node_is_not_overcommitted:
-    when: [former-leader, stale-restart, stale-error]
-    effect: A scheduler that has not observed the binding of another one, or one that timed out, uses the same capacity again.
-    see: findings/former-leader.md

@@ -190,14 +190,24 @@ def taints_follow_readiness(history: History) -> Iterator[Check]:
 def taints_follow_conditions(history: History) -> Iterator[Check]:
     """A node that is cordoned, is not ready or has a problem has a NoSchedule taint for each reason, and for no other.
     Otherwise it gets pods that it cannot run, or none although it could."""
-    managed = {PREFIX + key for key in (*PROBLEMS.values(), "unschedulable")}
     for node in history.objects.all("nodes"):
-        wanted = {PREFIX + key for (type_, status), key in PROBLEMS.items() if condition(node, type_).get("status") == status}
-        if at(node, "spec", "unschedulable"):
-            wanted.add(f"{PREFIX}unschedulable")
-        present = collect_taint_keys(node, ("NoSchedule",)) & managed
+        wanted, present = _compare_taints(node)
         yield expect(wanted <= present, f"the taints {sorted(wanted)}", sorted(present), node, code="missing")
         yield expect(present <= wanted, f"the taints {sorted(wanted)}", sorted(present), node, code="surplus")
+
+
+def collect_wrong_taints(node: Object) -> set[str]:
+    """Return the keys of the NoSchedule taints that a node lacks despite their reasons, or has without them."""
+    wanted, present = _compare_taints(node)
+    return wanted ^ present
+
+
+def _compare_taints(node: Object) -> tuple[set[str], set[str]]:
+    managed = {PREFIX + key for key in (*PROBLEMS.values(), "unschedulable")}
+    wanted = {PREFIX + key for (type_, status), key in PROBLEMS.items() if condition(node, type_).get("status") == status}
+    if at(node, "spec", "unschedulable"):
+        wanted.add(f"{PREFIX}unschedulable")
+    return wanted, collect_taint_keys(node, ("NoSchedule",)) & managed
 
 
 @on("pods", by=NODE_CONTROLLER, when=UPDATES, reads="nodes", source=HEALTH)

@@ -98,7 +98,7 @@ class Recording(msgspec.Struct):
     def check(self, excuses=()):
         """Return the findings of the rules and specifications, each with the excuse that fits it."""
         operator, setup, record = self.replay()
-        return excuse_findings(list_findings(record, {}), excuses, operator, setup, record)
+        return excuse_findings(list_findings(record), excuses, operator, setup, record)
 
     def replay(self):
         """Return the operator, the objects of the setup, and the record with what the rules find now."""

@@ -1,4 +1,4 @@
-"""What the causes of several known bugs ask of a finding and its scene."""
+"""What the causes of several excuses ask of a finding and its scene."""
 
 from __future__ import annotations
 

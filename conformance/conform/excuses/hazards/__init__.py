@@ -1,0 +1,5 @@
+"""The hazards of released Kubernetes: flaws by which it violates a property, mostly under a fault.
+
+general.py lists those of rules and specifications, shipped.py those of the plans that ship, and scripts.py those of scripts.
+Their causes are in rivals.py, which most of them share, and in the modules beside it.
+"""

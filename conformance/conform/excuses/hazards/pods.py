@@ -1,0 +1,69 @@
+"""The causes for invariants about pods that a misled write (rivals.py) breaks only later, or along with other writes."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
+from kubeproof.conformance.conform.excuses.hazards.rivals import is_misled
+from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong
+from kubeproof.conformance.conform.excuses.scene import Scene
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    controller,
+    finalizers,
+    is_active,
+    items,
+    node_of,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES
+
+
+def has_misled_twin(finding: KeyedFinding, scene: Scene) -> bool:
+    """Whether all pods of a node but one were created by a replica that has missed another."""
+    objects = scene.views.get_present(get_witness(finding).position + 1)
+    twins = [*filter(is_active, objects.list_on_node("pods", node_of(get_wrong(finding))))]
+    return sum(not _is_surplus(scene, pod, "one_daemon_per_node") for pod in twins) <= 1 < len(twins)
+
+
+def follows_misled_deletion(finding: KeyedFinding, scene: Scene, like: str) -> bool:
+    """Whether a replica deletes the last serving pod, and that or a deletion that it has not observed is misled."""
+    witness = get_witness(finding)
+    if not (witness.write and witness.write.replica):
+        return False
+    for position in range(witness.write.observed, witness.position + 1):
+        write = scene.history[position]
+        if write.deletes and controller(write.value) == controller(get_wrong(finding)) and is_misled(scene, position, like):
+            return True
+    return False
+
+
+def counts_success_again(finding: KeyedFinding, scene: Scene) -> bool:
+    """Whether each Job has no more surplus successes than misled replicas have listed for counting."""
+    end = get_witness(finding).position + 1
+    objects = scene.views.get_present(end)
+    for job in objects.all("jobs"):
+        successes = sum(at(pod, "status", "phase") == "Succeeded" for pod in objects.list_controlled("pods", uid(job)))
+        for position in scene.list_positions(job):
+            write = scene.history[position]
+            before, after = (
+                {*items(value, "status", "uncountedTerminatedPods", "succeeded")} for value in (write.old, write.new)
+            )
+            if position < end and after - before and is_misled(scene, position, "job"):
+                successes += len(after - before)
+        if (at(job, "status", "succeeded") or 0) > successes:
+            return False
+    return True
+
+
+def outlives_its_job(_finding: KeyedFinding, scene: Scene) -> bool:
+    """Whether each pod with a finalizer was created by a misled replica, or belongs to a Job that one has miscounted."""
+    for pod in filter(finalizers, scene.objects.all("pods")):
+        updates = [position for position, write in enumerate(scene.history) if uid(write.value) == controller(pod)]
+        if not (_is_surplus(scene, pod, "job") or any(is_misled(scene, position, "job") for position in updates)):
+            return False
+    return True
+
+
+def _is_surplus(scene: Scene, pod: Object, property_: str) -> bool:
+    return any(is_misled(scene, position, property_) for position in scene.list_positions(pod, CREATES))
