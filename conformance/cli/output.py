@@ -32,7 +32,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import (
     AS_EXPECTED,
     list_property_ids,
-    reject_vacuous_pass,
     report_unmatched_requirements,
     require_properties,
 )
@@ -255,7 +254,7 @@ class Report:
             return result
         known = list_property_ids(result)
         required = [translate_id(name, known) for name in self.required]
-        return require_properties(reject_vacuous_pass(result), [name for name in required if self.is_single or name in known])
+        return require_properties(result, [name for name in required if self.is_single or name in known])
 
     def end(self, results: Sequence[Result]) -> int:
         """Finish the output after all results, and return the exit code."""

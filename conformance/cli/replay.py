@@ -16,7 +16,6 @@ from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import INDENT, format_result
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import set_only_property
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -57,10 +56,9 @@ def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
 
 def check_replay(run: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
     """Replay a Run. Its only property is that the same happens again."""
-    from kubeproof.conformance.scenarios.replay import REPLAY
     from kubeproof.conformance.scenarios.replay import replay as replay_run
 
-    return set_only_property(replay_run(run, limits, node, model), REPLAY)
+    return replay_run(run, limits, node, model)
 
 
 def _format_replay(result: Result) -> list[str]:

@@ -1,14 +1,12 @@
-"""Records which properties a result has checked, and derives what follows for its verdict.
+"""Reads which properties a result has checked, and applies `--require` to it.
 
 The details of a result have `properties`, the verdict of each property that the engine has worked on, and `not_judged`, what is
-lacking for each of the others. `holds` needs at least one checked property, and all that the user requires. These rules stand
-here, and not in each engine, so that no engine can pass vacuously.
+lacking for each of the others. A required property that was not checked is one more gap.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET
 
@@ -16,18 +14,16 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
-from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
+from kubeproof.conformance.run.verdict import Result, Verdict
 
-ENDED_EARLY = "the search is incomplete"
-"""How the reason begins for the properties that a violation or a limit has left unchecked. The verdict says that already."""
 AS_EXPECTED = "as_expected"
 """The property of an input with an expected verdict, such as a scenario or a mutant: it gets that verdict."""
-_DECIDED = Verdict.HOLDS, Verdict.VIOLATED
 
 
 def list_checked(result: Result) -> dict[str, Verdict]:
     """Return the properties that hold or are violated, with their verdicts."""
-    return {name: verdict for name, verdict in (result.details.properties or {}).items() if verdict in _DECIDED}
+    properties = result.details.properties or {}
+    return {name: verdict for name, verdict in properties.items() if verdict in (Verdict.HOLDS, Verdict.VIOLATED)}
 
 
 def list_unchecked(result: Result) -> dict[str, str]:
@@ -59,29 +55,6 @@ def format_property_counts(result: Result) -> str:
     return f"{done} {'property' if done == 1 else 'properties'} checked, {len(list_unchecked(result))} not checked"
 
 
-def record_verdicts(held: Iterable[str], violated: Iterable[str] = (), not_judged: Mapping[str, str] = {}) -> Details:
-    """Return the details that say which properties an engine has checked, and what is lacking for the others."""
-    properties = dict.fromkeys(held, Verdict.HOLDS) | dict.fromkeys(violated, Verdict.VIOLATED)
-    return Details(properties=properties, not_judged={name: why for name, why in not_judged.items() if name not in properties})
-
-
-def set_only_property(result: Result, name: str) -> Result:
-    """Return the result with `name` as its only property, whose verdict is that of the result."""
-    if result.verdict in _DECIDED:
-        only = Details(properties={name: result.verdict}, not_judged={})
-    else:
-        only = Details(properties={}, not_judged={name: result.message})
-    return replace(result, details=result.details | only)
-
-
-def reject_vacuous_pass(result: Result) -> Result:
-    """Return the result, but `unknown` if it says `holds` although no property was checked."""
-    if result.verdict is not Verdict.HOLDS or result.details.properties is UNSET or list_checked(result):
-        return result
-    lacking = "; ".join(dict.fromkeys(list_unchecked(result).values())) or "there is nothing that a property is about"
-    return _downgrade_to_unknown(result, shortened(f"no property was checked: {lacking}"))
-
-
 def require_properties(result: Result, names: Iterable[str]) -> Result:
     """Return the result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
     done = list_checked(result)
@@ -105,10 +78,6 @@ def require_properties(result: Result, names: Iterable[str]) -> Result:
     if result.message and result.message not in missing.values():
         parts.append(result.message)
     return decision.make_result(result.subject, result.kind, result.details, message="; ".join(parts), seconds=result.seconds)
-
-
-def _downgrade_to_unknown(result: Result, reason: str) -> Result:
-    return replace(result, verdict=Verdict.UNKNOWN, message=reason if result.message in reason else f"{reason}; {result.message}")
 
 
 def list_property_ids(result: Result) -> list[str]:

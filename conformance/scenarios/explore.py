@@ -56,6 +56,7 @@ from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import explain_hypotheses, find_refinement_map, refine
 from kubeproof.conformance.scenarios.scenario import Scenario, is_goal, load
 from kubeproof.conformance.workers.executor import WorkerLost
+from kubeproof.conformance.workers.interruptions import make_gap
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -194,14 +195,13 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         account.gaps.append(Gap(GapKind.LIMIT, str(violated.limit), account.list_open(specs)))
         is_finished = False  # the checkpoint stays, for a search with more time
     except (LimitReached, WorkerLost) as stop:
-        kind = GapKind.LIMIT if isinstance(stop, LimitReached) else GapKind.FAILED_WORK
         if account.is_clean:
-            account.gaps.append(Gap(kind, _describe_limit(stop, account, exploration), ()))
+            account.gaps.append(make_gap(stop, properties=())._replace(reason=_describe_limit(stop, account, exploration)))
             # The hazards found so far are at a small depth, so their paths are reconstructed without a limit.
             account.details |= _report_hazards(name, scenario, exploration, Limits())
             is_finished = False
         else:
-            account.gaps.append(Gap(kind, str(stop), account.list_open(specs)))
+            account.gaps.append(make_gap(stop, properties=account.list_open(specs)))
     if checkpoint is not None and is_finished:
         checkpoint.forget()
     computed = tables.steps.computed if tables else exploration.statistics.generated

@@ -63,12 +63,12 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
         account.findings.append(Finding(REPLAY, str(different)))
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
     except InvalidInput as error:
-        details.line = error.line
+        details |= ReplayDetails(line=error.line, properties={}, not_judged={REPLAY: shortened(str(error))})
         invalid = error.make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
         return replace(invalid, message=shortened(invalid.message))
     except LimitReached as limit:
-        account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
-    return decide(account).make_summary(path, REPLAY, details, seconds=time.perf_counter() - started)
+        account.gaps.append(Gap(GapKind.LIMIT, str(limit), (REPLAY,)))
+    return decide(account).make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
 
 
 def _is_of_kubernetes(header: Header) -> bool:

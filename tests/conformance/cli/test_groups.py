@@ -11,12 +11,12 @@ from kubeproof.conformance import cli as package
 from kubeproof.conformance.cli.groups import print_groups
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.run.properties import record_verdicts
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
 
-PROVEN = Result("raft", "proof", Verdict.HOLDS, details=record_verdicts(["one_leader"]))
-EMPTY = Result("empty", "exploration", Verdict.HOLDS, details=record_verdicts([]))
+PROVEN = decide(Account(["one_leader"])).make_result("raft", "proof")
+EMPTY = decide(Account()).make_result("empty", "exploration")
 WRONG = Result("failover", "exploration", Verdict.VIOLATED, "bound_once", "A pod is bound twice.")
 RESULTS = [("proofs", [PROVEN, PROVEN]), ("explorations", [EMPTY, WRONG, PROVEN])]
 

@@ -13,7 +13,8 @@ from xml.etree import ElementTree
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.properties import format_property_counts, reject_vacuous_pass, require_properties
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.properties import format_property_counts, require_properties
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
 
@@ -41,11 +42,8 @@ def lacking(tmp_path: Path) -> str:
 
 
 def test_holds_without_a_checked_property_is_unknown() -> None:
-    result = Result("log", "check", Verdict.HOLDS, details={"properties": {}, "not_judged": {"one_leader": "no Lease"}})
-    assert (reject_vacuous_pass(result).verdict, reject_vacuous_pass(result).message) == (
-        "unknown",
-        "no property was checked: no Lease",
-    )
+    result = decide(Account(outside={"one_leader": "no Lease"})).make_result("log", "check")
+    assert (result.verdict, result.message) == ("unknown", "no property was checked: no Lease")
 
 
 def test_a_property_that_reached_a_limit_is_not_checked() -> None:
