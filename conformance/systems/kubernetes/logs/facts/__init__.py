@@ -10,7 +10,7 @@ folder imports from no other folder of logs/.
 - streams.py, coverage.py and silence.py track what recorded watches have delivered.
 - clocks.py relates timestamps to revisions. processes.py and tenures.py tell which process sent a request, and who was leader.
 - trials.py has what only the Run of a test can say.
-- properties.py lists the checked properties, and collects their violations.
+- properties.py lists the checked properties, and findings.py collects their violations.
 """
 
 from kubeproof._moved import forward_names
