@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from dataclasses import dataclass
 
 from kubeproof.conformance.conform.excuses.declaration import Cause, KeyedFinding
 from kubeproof.conformance.conform.excuses.scene import Scene
@@ -11,7 +11,8 @@ from kubeproof.conformance.operators.hazards import Condition, collect_condition
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Releases
 
 
-class ConditionalCause(NamedTuple):
+@dataclass(frozen=True)
+class ConditionalCause:
     """A cause that is looked for only `when` the faults bring about one of some conditions."""
 
     when: tuple[Condition, ...]

@@ -5,7 +5,7 @@ Kubernetes has no fencing: a former leader acts on its caches until it fails to 
 
 from __future__ import annotations
 
-from kubeproof.conformance.conform.excuses.hazards import interruptions, lags, stateful_sets
+from kubeproof.conformance.conform.excuses.hazards import interruptions, lags, pods, stateful_sets
 from kubeproof.conformance.conform.excuses.hazards.conditions import declare
 from kubeproof.conformance.conform.excuses.hazards.rivals import misses_rival
 from kubeproof.conformance.run.findings import Releases
@@ -77,7 +77,7 @@ HAZARDS = (
     ),
     *declare(
         "job",
-        cause=misses_rival,
+        cause=pods.misses_rival_or_releases_pod,
         when=["former-leader"],
         effect="A former leader creates a pod for work that is done, or counts a success twice.",
         see="jobs-after-a-failover.md",

@@ -126,7 +126,7 @@ def counts_stale_cache(finding: KeyedFinding, scene: Scene) -> bool:
 
 def _starts_recount(write: Write, quota: Object) -> bool:
     if uid(write.value) == uid(quota):
-        return at(write.old, "spec") != at(write.new, "spec")
+        return bool(at(write.old, "spec") != at(write.new, "spec"))
     is_freed = write.kind in COUNTED and (write.new is None or leaves(write))
     return is_freed and namespace(write.value) == namespace(quota) and _counts(quota, write.kind)
 

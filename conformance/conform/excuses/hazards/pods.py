@@ -1,9 +1,9 @@
-"""The causes for invariants about pods that a misled write (rivals.py) breaks only later, or along with other writes."""
+"""The causes for properties of pods that a misled write (rivals.py) breaks only later, or along with other writes."""
 
 from __future__ import annotations
 
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
-from kubeproof.conformance.conform.excuses.hazards.rivals import is_misled
+from kubeproof.conformance.conform.excuses.hazards.rivals import is_misled, misses_rival
 from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -56,13 +56,27 @@ def counts_success_again(finding: KeyedFinding, scene: Scene) -> bool:
     return True
 
 
+def misses_rival_or_releases_pod(finding: KeyedFinding, scene: Scene) -> bool:
+    """Whether a write for a Job is misled, or removes the finalizer of a pod that a misled write has made superfluous."""
+    if finding.guard and finding.guard.action == "untrack":
+        pod = get_wrong(finding)
+        position = get_witness(finding).position
+        # Of too many running pods, the controller may give up any.
+        others = scene.views.get_present(position).list_unsettled_pods(controller(pod)) if is_active(pod) else []
+        if any(_is_superfluous(scene, candidate, position) for candidate in (pod, *others)):
+            return True
+    return misses_rival(finding, scene)
+
+
 def outlives_its_job(_finding: KeyedFinding, scene: Scene) -> bool:
-    """Whether each pod with a finalizer was created by a misled replica, or belongs to a Job that one has miscounted."""
-    for pod in filter(finalizers, scene.objects.all("pods")):
-        updates = [position for position, write in enumerate(scene.history) if uid(write.value) == controller(pod)]
-        if not (_is_surplus(scene, pod, "job") or any(is_misled(scene, position, "job") for position in updates)):
-            return False
-    return True
+    """Whether a misled write has made each pod with a finalizer superfluous."""
+    return all(_is_superfluous(scene, pod, len(scene.history)) for pod in filter(finalizers, scene.objects.all("pods")))
+
+
+def _is_superfluous(scene: Scene, pod: Object, end: int) -> bool:
+    """Whether a misled replica has created a pod, or has miscounted its Job before a position."""
+    updates = [position for position in range(end) if uid(scene.history[position].value) == controller(pod)]
+    return _is_surplus(scene, pod, "job") or any(is_misled(scene, position, "job") for position in updates)
 
 
 def _is_surplus(scene: Scene, pod: Object, property_: str) -> bool:

@@ -1,6 +1,7 @@
 """Each hazard excuses what the component does, and no near miss. A campaign keeps what the user says about hazards."""
 
 import pickle
+from dataclasses import replace
 from itertools import chain
 
 import pytest
@@ -75,7 +76,7 @@ def test_only_its_cause_keeps_a_hazard_from_excusing_its_near_miss(case):
     check = replay(case.plan, recording)
     hazards = list_hazards(case)
     # The conditions stay, so the near miss has the kind of fault that the hazard needs.
-    widened = [hazard._replace(cause=hazard.cause._replace(fits=lambda *_: True)) for hazard in hazards]
+    widened = [hazard._replace(cause=replace(hazard.cause, fits=lambda *_: True)) for hazard in hazards]
     assert collect_violated(check(hazards)) - collect_violated(check(widened)) == {hazard.id for hazard in hazards}
 
 
@@ -92,6 +93,18 @@ def test_only_a_release_that_awaits_its_own_claims_may_back_off(minor, is_violat
     recording = Recording.load("statefulset-scaling.hold").drop("*", step=2, replica=1).drop("*", step=2, actor="kubelet")
     recording.minor = minor
     assert ("ordinals_are_complete" in collect_violated(recording.check(HAZARDS))) == is_violated
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_miscounted", [True, False])
+def test_only_a_miscounted_job_may_release_its_running_pod(is_miscounted):
+    recording = Recording.load("job.count")
+    running = recording.select("pods *", replica=2, verb="create")[-1]
+    recording.edit(str(running.key), {"metadata": {"deletionTimestamp": None}})
+    if not is_miscounted:
+        recording.drop("jobs*", replica=1)
+    [release] = [finding for finding in recording.check(HAZARDS) if finding.code == "untrack.has_ended"]
+    assert bool(release.excuse) == is_miscounted
 
 
 def test_the_invariants_of_a_custom_plan_have_no_known_hazards():
