@@ -239,6 +239,10 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     for command in "manifests . --event install --event drain --nodes 2 --no-suggestions", "verify --base HEAD":
         output = CliRunner().invoke(cli, command.split(), env={"GITHUB_ACTIONS": None}).output
         assert output.count("not explored: Cache a") == 1
+    assert "accepted violations: drain_ends" in output
+    assert invoke("verify --base HEAD")[1][1]["properties"]["drain_ends"] == "unknown", "the cache may block a drain, too"
+    write({"kubeproof.toml": Path("kubeproof.toml").read_text() + '\naccept = [{ property = "left_out", reason = "known" }]'})
+    output = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": None}).output
     assert "drain_ends: its violation is accepted: the deployed version has it, too" in output
 
 
