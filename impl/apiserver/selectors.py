@@ -41,7 +41,8 @@ class Requirement(NamedTuple):
             case "!":
                 return value is None
             case operator:
-                if value is None or not re.fullmatch(r"[-+]?\d+", value):
+                # The API server accepts a node affinity whose bound is no number.
+                if value is None or not all(re.fullmatch(r"[-+]?\d+", text) for text in (value, self.values[0])):
                     return False
                 return int(value) > int(self.values[0]) if operator == ">" else int(value) < int(self.values[0])
 

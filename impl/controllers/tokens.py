@@ -91,7 +91,7 @@ def _fill(secret: Object, account: Object, certificate: str) -> Work:
         path = f"{SERVICE_ACCOUNTS.path(*key_of(account))}/token"
         issued = yield from sent(create(path, {"spec": {"expirationSeconds": LONGEST_S, "boundObjectRef": reference}}))
         wanted["token"] = b64encode(issued["status"]["token"].encode()).decode()
-    annotations = metadata["annotations"] | {NAME: account["metadata"]["name"], UID: account["metadata"]["uid"]}
+    annotations = metadata.get("annotations", {}) | {NAME: account["metadata"]["name"], UID: account["metadata"]["uid"]}
     filled = secret | {"metadata": metadata | {"annotations": annotations}, "data": data | wanted}
     yield from sent_unless_gone(replace(SECRETS.path(*key_of(secret)), filled))
 

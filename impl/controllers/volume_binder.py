@@ -57,7 +57,7 @@ def _volume(_view: View, change: Change) -> Iterator[Item]:
     """A volume, and the claim that it names."""
     yield Item(PERSISTENT_VOLUMES, key_of(change.value))
     if reference := change.value["spec"].get("claimRef"):
-        yield Item(PERSISTENT_VOLUME_CLAIMS, Key(reference["namespace"], reference["name"]))
+        yield Item(PERSISTENT_VOLUME_CLAIMS, _claim_key(reference))
 
 
 def _claim(view: View, change: Change) -> Iterator[Item]:
@@ -68,10 +68,15 @@ def _claim(view: View, change: Change) -> Iterator[Item]:
         yield Item(PERSISTENT_VOLUMES, key_of(volume))
 
 
+def _claim_key(reference: Object) -> Key:
+    """The claim that a claimRef names. The API server accepts one without a namespace or a name."""
+    return Key(reference.get("namespace", ""), reference.get("name", ""))
+
+
 def by_claim(volume: Object) -> Iterable[Hashable]:
     """Volumes by the claim that they name."""
     reference = volume["spec"].get("claimRef")
-    return [Key(reference["namespace"], reference["name"])] if reference else ()
+    return [_claim_key(reference)] if reference else ()
 
 
 def free_by_class(volume: Object) -> Iterable[Hashable]:
@@ -208,7 +213,7 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object) -> Work:
 
 def _claimant(bugs: Bugs, view: View, reference: Object) -> Generator[Request, Response, Object | None]:
     """The claim that a volume names. Only the API server knows that there is none."""
-    key = Key(reference["namespace"], reference["name"])
+    key = _claim_key(reference)
     found = view.get(PERSISTENT_VOLUME_CLAIMS, key)
     if found is None and bugs.unseen_claims_missing:
         return None
