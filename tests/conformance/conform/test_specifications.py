@@ -247,6 +247,16 @@ def test_a_planted_write_is_rejected_by_its_guard(plant, specification, guard):
     assert record.writes[-1].key.name in sentence
 
 
+def test_a_rejected_write_hides_no_later_one():
+    record = Edited()
+    create_surplus_pod(record)
+    record.add_twin("replicaset-controller", record.writes[-1].new)
+    findings = record.check().findings
+    assert [finding.evidence[0].write for finding in findings] == record.writes[-2:]
+    assert [finding.objects for finding in findings] == [(write.key,) for write in record.writes[-2:]]
+    assert findings[0].code == f"{findings[0].guard.action}.{findings[0].guard.guard}"
+
+
 def test_only_the_writes_of_replaced_controllers_are_checked():
     record = Edited()
     create_surplus_pod(record)

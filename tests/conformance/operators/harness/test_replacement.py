@@ -107,6 +107,14 @@ def test_the_rules_of_a_controller_check_its_replacement(plan, monkeypatch, is_p
     )
 
 
+def test_each_wrong_object_has_a_finding_after_each_step(plan):
+    steps = [{"create": make_workload("ReplicaSet") | {"metadata": {"name": name}}} for name in ("a", "b")]
+    record = run(plan(["replicaset-controller"], steps, (REFERENCE, "job-controller")))
+    findings = [finding for finding in record.rule_findings if finding.property == "replicas_are_reached"]
+    assert [(finding.step, finding.objects[0].name) for finding in findings] == [(1, "a"), (2, "a"), (2, "b")]
+    assert {(finding.code, finding.objects[0].resource) for finding in findings} == {("missing", "replicasets.apps")}
+
+
 def test_a_replacement_that_does_nothing_violates_a_rule_about_converged_states(plan):
     operator = plan(["replicaset-controller"], [{"create": make_workload("ReplicaSet")}], (REFERENCE, "job-controller"))
     assert [*run(operator).violated_rules] == ["replicas_are_reached", "replica_sets_report_their_pods"]
