@@ -59,6 +59,7 @@ def explain_record(record: Record, release: Release, custom: Collection[str], *,
         for sentence, finding in zip(sentences, findings, strict=True)
         if finding.doubt == CUT_OFF
     ]
+    gaps += [Gap(GapKind.UNREAD, problem, (EXPLAINED,)) for problem in account.invalid.values()]
     record = record._replace(rule_findings=(*record.rule_findings, *wrong), gaps=(*record.gaps, *gaps[:1]))
     if findings and not proven:
         reasons = [f"{sentence} ({finding.doubt})" for sentence, finding in zip(sentences, findings, strict=True)]

@@ -30,7 +30,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import (
-    MALFORMED_OBJECT_ERRORS,
     Checker,
     describe,
     is_violated,
@@ -192,10 +191,7 @@ class Rules:
             due = due & find_due_rules(script, self.step)
         # A result names the first violation, and a missing pod says more than a wrong count of pods.
         for id_ in sorted(due, key=lambda id_: (CONFORM in load_all_rules()[id_].needs, id_)):
-            try:
-                results[id_] = load_all_rules()[id_].holds(None, self.history)
-            except MALFORMED_OBJECT_ERRORS as error:
-                self.monitor.unchecked.setdefault(id_, f"it cannot read the objects after step {self.step}: {error!r}")
+            results[id_] = load_all_rules()[id_].holds(None, self.history)
         return results
 
     def _set_time(self, now: float) -> None:

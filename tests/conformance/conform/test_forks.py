@@ -53,14 +53,13 @@ def test_a_fork_with_a_bug_is_violated(bug):
     assert properties <= {name for name, verdict in result.details["properties"].items() if verdict == Verdict.VIOLATED}
 
 
-def test_a_write_that_a_rule_cannot_read_rules_out_holds(monkeypatch):
+def test_an_exception_in_a_rule_is_an_internal_error(monkeypatch):
     def fail(*_):
         raise KeyError("spec")
 
     monkeypatch.setattr(Monitor, "note", lambda _self, findings, _: fail() if "bound_once" in findings else None)
-    result = check_fork("Release", "scheduler", "binding", "no fault")
-    assert result.verdict is Verdict.UNKNOWN
-    assert result.message.startswith("bound_once was not checked: it cannot read the objects")
+    with pytest.raises(KeyError, match="spec"):
+        check_fork("Release", "scheduler", "binding", "no fault")
 
 
 @pytest.mark.parametrize("test", sorted({test for test, _ in BUGS.values()}), ids=lambda test: test[1])

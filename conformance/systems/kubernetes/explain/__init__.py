@@ -12,5 +12,6 @@ The way of one write. Say that the ReplicaSet controller has created a pod:
   requests. If the cache lacks a pod that the ReplicaSet needs, the write is explained.
 - Otherwise explainer.py reports the nearest write of the reference, and whether the recording proves that the write is wrong.
 
-omissions.py looks for the opposite: a write of the reference that never came. accounts.py defines the output.
+omissions.py looks for the opposite: a write of the reference that never came. screening.py removes invalid objects, and
+accounts.py defines the output.
 """

@@ -54,6 +54,8 @@ class Account:
 
     counts: Counter[tuple[str, Status]] = field(default_factory=Counter)
     findings: list[Finding] = field(default_factory=list)
+    invalid: dict[int, str] = field(default_factory=dict)
+    """What is wrong with the calls whose objects were omitted, by their places. Each is a gap."""
     syncs: int = 0
     """How many syncs of the reference were run."""
 

@@ -17,8 +17,6 @@ from kubeproof.impl.release import Release
 
 ALL = "all"
 """Among the custom controllers, it stands for every one."""
-MALFORMED = (LookupError, TypeError, AttributeError, ValueError, ArithmeticError, AssertionError, RecursionError)
-"""What the reference raises on an object that no API server would have stored. Recordings may contain anything."""
 
 
 @dataclass(eq=False, slots=True)

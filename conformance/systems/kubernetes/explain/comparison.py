@@ -14,8 +14,8 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.effects import apply_patch
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.effects import UnknownEffect, apply_patch
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION
 from kubeproof.impl.apiserver.messages import Request
@@ -60,17 +60,16 @@ def compare_write(call: Call, wanted: Any, store: Store, ignored: frozenset[str]
         logged = _select_effective(call, logged)
         wanted = _select_effective(call, wanted)
     elif old := store.find_value(call.resource, call.key, call.began):
-        with suppress(*MALFORMED):
+        with suppress(UnknownEffect):
             logged, wanted = apply_patch(old, logged), apply_patch(old, wanted)
     yield from _compare((), logged, wanted, IGNORED | ignored)
 
 
 def compare_stored(call: Call, store: Store) -> tuple[Difference, ...] | None:
     """Return the fields that an update changes in its object, or None if that is unknown."""
-    with suppress(*MALFORMED):
-        for version in store.list_recent(call.resource, call.key, call.began - store.settings.lag_s, call.began):
-            if version.low <= call.base <= version.high and not version.lack:
-                return (*compare_write(call, version.value, store, frozenset()),)
+    for version in store.list_recent(call.resource, call.key, call.began - store.settings.lag_s, call.began):
+        if version.value and version.low <= call.base <= version.high and not version.lack:
+            return (*compare_write(call, version.value, store, frozenset()),)
     return None
 
 

@@ -10,40 +10,53 @@ import json
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.patches.json_patch import json_patched
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.schema import type_of
-from kubeproof.impl.client.requests import JOBS, PODS, REPLICATION_CONTROLLERS, Object
+from kubeproof.impl.client.requests import JOBS, NAMESPACES, PODS, REPLICATION_CONTROLLERS, Object
 from kubeproof.impl.client.times import seconds, timestamp
 
 PARTS = ("Scale", "PartialObjectMetadata")
 """The kinds of the responses that have a part of their object."""
+KEPT_METADATA = ("namespace", "uid", "creationTimestamp", "generation")
 FINALIZERS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
 
 
+class UnknownEffect(Exception):
+    """The recording does not tell what a write has made of its object."""
+
+
 def apply_call(old: Object, call: Call) -> Object:
-    """Return an object after an accepted write. A deletion only marks it. Raises one of MALFORMED if the call does not tell."""
+    """Return an object after an accepted write. A deletion only marks it. Raises UnknownEffect if the call does not tell."""
     response = call.response or {}
     if response.get("kind") == "PartialObjectMetadata":
         return old | {"metadata": response["metadata"]}
     if response.get("kind") == "Scale":
+        if not isinstance(old.get("spec"), dict):
+            raise UnknownEffect("a custom resource may have its replicas anywhere")
         return _count_generation(old, old | {"spec": old["spec"] | {"replicas": response["spec"].get("replicas", 0)}})
     if call.subresource == "binding":
         return _bind(old, call)
     if is_deletion(call):
         return _mark_deleted(old, call)
+    if call.body is None:
+        raise UnknownEffect("the body is not recorded")
     new = apply_patch(old, call.body) if call.method == "PATCH" else call.body
-    if call.subresource == "status":
+    if call.subresource == "status" and "status" in new:
         return old | {"status": new["status"]}
     if call.subresource or new.get("spec") != old.get("spec"):
-        raise ValueError("defaults and admission may have changed the spec")
-    return new | {name: old[name] for name in ("status",) if name in old}
+        raise UnknownEffect("defaults and admission may have changed the spec")
+    # An update may omit what the API server has set.
+    metadata = {name: old["metadata"][name] for name in KEPT_METADATA if name in old["metadata"]}
+    new = new | {"metadata": new["metadata"] | metadata}
+    return new | {name: old[name] for name in ("apiVersion", "kind", "status") if name in old}
 
 
 def apply_patch(old: Object, patch: Any) -> Object:
-    """Return a patched object. Audit events do not name the type of a patch, so it is inferred. Raises one of MALFORMED."""
+    """Return a patched object. Audit events do not name the type of a patch, so it is inferred. Raises UnknownEffect."""
     new: Object
     type_ = type_of(old.get("apiVersion", ""), old.get("kind", ""))
     try:
@@ -54,7 +67,7 @@ def apply_patch(old: Object, patch: Any) -> Object:
         else:
             new = strategic_merge_patched(old, patch, type_)
     except ApiError as error:
-        raise ValueError("the patch does not apply") from error
+        raise UnknownEffect("the patch does not apply") from error
     return new
 
 
@@ -83,8 +96,10 @@ def _count_generation(old: Object, new: Object) -> Object:
 
 
 def _bind(pod: Object, call: Call) -> Object:
-    if pod["spec"].get("nodeName"):
+    if at(pod, "spec", "nodeName"):
         return pod
+    if "spec" not in pod or not at(call.body, "target", "name"):
+        raise UnknownEffect("the pod or its node is not recorded")
     others = [condition for condition in pod["status"].get("conditions") or () if condition["type"] != "PodScheduled"]
     scheduled = {"type": "PodScheduled", "status": "True", "lastTransitionTime": timestamp(call.began)}
     spec = pod["spec"] | {"nodeName": call.body["target"]["name"]}
@@ -112,6 +127,8 @@ def _mark_deleted(old: Object, call: Call) -> Object:
     finalizer = FINALIZERS.get(options.get("propagationPolicy", default_policy))
     if finalizer and finalizer not in metadata.get("finalizers", ()):
         metadata["finalizers"] = [*metadata.get("finalizers", ()), finalizer]
+    if call.resource == NAMESPACES:
+        return old | {"metadata": metadata, "status": old["status"] | {"phase": "Terminating"}}
     return old | {"metadata": metadata}
 
 

@@ -9,20 +9,22 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from functools import partial
 from math import ceil, inf
 from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Status
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Finding, Status
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
-from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, MALFORMED, Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
 from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
+from kubeproof.conformance.systems.kubernetes.explain.screening import Screen
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.workers.processes import map_in_order
 
 TASK_WRITES = 1000
@@ -36,11 +38,13 @@ Task = list[tuple[Subject, list[Call]]]
 
 
 class _Segment(NamedTuple):
-    """A store, of which the writes count that ended after `since`, up to `until`."""
+    """Calls, of which the writes count that ended after `since`, up to `until`. The next segment has those from `repeated` on."""
 
-    store: Store
+    calls: Sequence[Call]
+    settings: Settings
     since: float
     until: float
+    repeated: float
 
 
 def explain_writes(
@@ -52,30 +56,51 @@ def explain_writes(
 ) -> Account:
     """Account for the writes among the calls of all clients, which are in the order of their ends. `check` may raise to stop."""
     account = Account()
-    missing = {}
+    missing: dict[tuple[int, str], Finding] = {}
+    summary = None
     for segment in _split(calls, settings):
-        store = segment.store
-        writes = _assign(segment, subjects, account)
-        tasks = _pack(writes)
-        work = partial(_explain_task, segment, tasks, check)
-        with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
-            for _, part in results:
-                account.add(part)
-        for subject, own in writes:
-            check()
-            for finding in find_omissions(subject, store, own, segment.since, min(segment.until, store.calls[-1].ended)):
-                missing[finding.place, finding.reference] = finding
+        try:
+            store = Store(segment.calls, segment.settings, summary)
+            part, omissions = _explain_segment(segment, store, subjects, jobs, check)
+        except READ_ERRORS:
+            screen = Screen(check)
+            store = Store([*map(screen.clean_call, segment.calls)], segment.settings, summary, screen.clean_version)
+            if not screen.problems:
+                raise
+            account.invalid |= screen.problems
+            part, omissions = _explain_segment(segment, store, subjects, jobs, check)
+        account.add(part)
+        missing |= {(finding.place, finding.reference): finding for finding in omissions}
+        if segment.until < inf:
+            summary = store.summarize(segment.repeated)
     for finding in missing.values():
         account.note(finding)
     account.findings.sort(key=attrgetter("place"))
     return account
 
 
+def _explain_segment(
+    segment: _Segment, store: Store, subjects: Sequence[Subject], jobs: int, check: Callable[[], None]
+) -> tuple[Account, list[Finding]]:
+    """Return the account of a segment's writes, and apart from it the missing ones, which the next segment may repeat."""
+    account = Account()
+    writes = _assign(segment, store, subjects, account)
+    tasks = _pack(writes)
+    work = partial(_explain_task, segment, store, tasks, check)
+    with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
+        for _, part in results:
+            account.add(part)
+    omissions: list[Finding] = []
+    for subject, own in writes:
+        check()
+        omissions += find_omissions(subject, store, own, segment.since, min(segment.until, store.calls[-1].ended))
+    return account, omissions
+
+
 def _split(calls: Iterable[Call], settings: Settings) -> Iterator[_Segment]:
     wanted_margin_s = max(MARGIN_S, settings.longest_lag_s)
     taken: list[Call] = []
     since = -inf
-    summary = None
     kept_calls = 0
     for call in calls:
         margin_s = min(wanted_margin_s, (taken[-1].ended - taken[0].ended) / 8) if taken else 0
@@ -83,42 +108,32 @@ def _split(calls: Iterable[Call], settings: Settings) -> Iterator[_Segment]:
             if margin_s < settings.lag_s:
                 settings = settings._replace(lack="the logs have too many writes a second to keep all recent versions")
             until = max(since, call.ended - margin_s)
-            store = Store(taken, settings, summary)
-            yield _Segment(store, since, until)
+            repeated = until - 2 * margin_s
+            yield _Segment(taken, settings, since, until, repeated)
             since = until
-            summary = store.summarize(since - 2 * margin_s)
-            taken = [kept for kept in taken if kept.ended >= since - 2 * margin_s]
+            taken = [kept for kept in taken if kept.ended >= repeated]
             kept_calls = len(taken)
         taken.append(call)
     if taken:
-        yield _Segment(Store(taken, settings, summary), since, inf)
+        yield _Segment(taken, settings, since, inf, inf)
 
 
-def _assign(segment: _Segment, subjects: Sequence[Subject], account: Account) -> Task:
+def _assign(segment: _Segment, store: Store, subjects: Sequence[Subject], account: Account) -> Task:
     """Return each controller with its writes, and count the writes that are exempt."""
-    custom = segment.store.settings.custom
+    custom = store.settings.custom
     by_sender = defaultdict(list)
     for subject in subjects:
         by_sender[subject.sender or subject.name].append(subject)
     writes: dict[int, tuple[Subject, list[Call]]] = {}
-    for call in sorted(segment.store.calls, key=attrgetter("began")):
+    for call in sorted(store.calls, key=attrgetter("began")):
         if not call.sender or call.method == "GET" or call.ended < segment.since - MARGIN_S:
             continue
-        owner = _find_subject(by_sender[call.sender], call)
+        owner = next((subject for subject in by_sender[call.sender] if subject.claims(call)), None)
         if owner and {ALL, owner.name, call.sender}.isdisjoint(custom):
             writes.setdefault(id(owner), (owner, []))[1].append(call)
         elif segment.since < call.ended <= segment.until:
             account.counts[owner.name if owner else call.sender, Status.EXEMPT] += 1
     return [*writes.values()]
-
-
-def _find_subject(subjects: Iterable[Subject], call: Call) -> Subject | None:
-    for subject in subjects:
-        with suppress(*MALFORMED):
-            if not subject.claims(call):
-                continue
-        return subject
-    return None
 
 
 def _pack(writes: Task) -> list[Task]:
@@ -140,11 +155,11 @@ def _pack(writes: Task) -> list[Task]:
     return [task for task in tasks if task]
 
 
-def _explain_task(segment: _Segment, tasks: Sequence[Task], check: Callable[[], None], number: int) -> Account:
+def _explain_task(segment: _Segment, store: Store, tasks: Sequence[Task], check: Callable[[], None], number: int) -> Account:
     account = Account()
     budget = Budget(max(TASK_WRITES, sum(len(calls) for _, calls in tasks[number])))
     for subject, calls in tasks[number]:
-        for call, finding in Explainer(subject, segment.store, calls, budget).explain_all(check):
+        for call, finding in Explainer(subject, store, calls, budget).explain_all(check):
             if not segment.since < call.ended <= segment.until:
                 continue
             if finding:

@@ -11,14 +11,13 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
 from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, Budget
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, matters
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
@@ -73,21 +72,17 @@ class Explainer:
                 findings[call] = self._explain(call)
         for queue in self._queues.values():
             failed = [(call, finding) for call in queue if call not in self._explained and (finding := findings[call])]
-            with suppress(*MALFORMED):
-                if not self._store.settings.is_complete and self._subject.shows_other_limits(failed, self._store):
-                    findings |= {
-                        call: finding._replace(status=Status.UNDECIDED, doubt=OTHER_LIMITS)
-                        for call, finding in failed
-                        if finding.status is Status.UNEXPLAINED
-                    }
+            if not self._store.settings.is_complete and self._subject.shows_other_limits(failed, self._store):
+                findings |= {
+                    call: finding._replace(status=Status.UNDECIDED, doubt=OTHER_LIMITS)
+                    for call, finding in failed
+                    if finding.status is Status.UNEXPLAINED
+                }
         for call in self._positions:
             yield call, None if call in self._explained else findings[call]
 
     def _find_keys(self, call: Call) -> list[Hashable]:
-        try:
-            return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
-        except MALFORMED:
-            return []
+        return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
 
     def _explain(self, call: Call) -> Finding | None:
         settings = self._store.settings

@@ -10,15 +10,16 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
 from kubeproof.conformance.systems.kubernetes.explain.effects import is_final
 from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path
+from kubeproof.conformance.systems.kubernetes.objects.validity import find_type
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.bodies import PROTOBUF, content_type
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.registry.kinds import KINDS
-from kubeproof.impl.apiserver.schema import decode, parse_protobuf
+from kubeproof.impl.apiserver.schema import NotDecodable, decode, parse_protobuf
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.kinds import BY_NAME
@@ -85,7 +86,8 @@ def _convert_change(place: int, write: Write) -> Iterator[Call]:
     if write.new is None:
         method = "DELETE"
         body = {"gracePeriodSeconds": 0}
-        value = value | {"metadata": {"uid": value["metadata"]["uid"], "resourceVersion": str(write.revision)}}
+        metadata = {name: field for name, field in value["metadata"].items() if name != "deletionTimestamp"}
+        value = value | {"metadata": metadata | {"resourceVersion": str(write.revision)}}
     elif is_final(value):
         return  # The same request goes on to remove the object.
     yield Call(place, "", method, _find_resource(write), key_of(write.value), "", body, 200, _strip(value), write.time, 0)
@@ -112,7 +114,7 @@ def _convert_request(place: int, served: Served, release: Release) -> Call:
         resource=resource,
         key=key,
         subresource=subresource,
-        body=_read_body(request),
+        body=_read_body(request, resource.plural, subresource),
         code=min(served.response.code, FAILED),
         response=_strip(response),
         began=served.time,
@@ -122,16 +124,20 @@ def _convert_request(place: int, served: Served, release: Release) -> Call:
     )
 
 
-def _read_body(request: Request) -> Any:
+def _read_body(request: Request, plural: str, subresource: str) -> Any:
+    """Return a body as an audit log would have it, or None if an API server cannot decode it."""
     try:
         if content_type(request) == PROTOBUF:
             value = parse_protobuf(request.body, "v1", "DeleteOptions")
             # Protobuf has the empty fields that JSON omits, and these would not get their defaults.
             value, _ = decode(value, value["apiVersion"], value["kind"])
-            request = request._replace(body=json.dumps(value).encode())
-        return decode_body(request)
-    except MALFORMED:
+        else:
+            value = json.loads(request.body or b"{}")
+        if request.method == "POST" and not subresource:
+            value, _ = decode(value, *find_type(plural, value))
+    except (ValueError, NotDecodable):
         return None
+    return decode_body(request._replace(body=json.dumps(value).encode()))
 
 
 def _strip(value: Object) -> Object:

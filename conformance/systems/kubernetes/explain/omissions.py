@@ -10,12 +10,11 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
-from contextlib import suppress
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference, Finding, Status
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body, matters
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
@@ -38,20 +37,18 @@ def find_omissions(subject: Subject, store: Store, calls: Sequence[Call], since:
         return
     writes: dict[Hashable, list[Call]] = defaultdict(list)
     for call in calls:
-        with suppress(*MALFORMED):
-            for key in subject.find_keys(call, store):
-                writes[key].append(call)
+        for key in subject.find_keys(call, store):
+            writes[key].append(call)
     for resource in subject.synced or [subject.watcher.watches[0].resource]:
         for name in store.list_keys(resource):
             key = subject.make_key(resource, name)
             for start, end in _list_silences(store.list_versions(resource, name), writes[key], until):
                 if not since < end <= until or store.find_value(resource, name, end) is None:
                     continue
-                with suppress(*MALFORMED):
-                    cache = Cache(store, release, name.namespace, start, end, subject.digests)
-                    if finding := _examine(subject, subject.watcher, cache, key):
-                        yield finding
-                        break
+                cache = Cache(store, release, name.namespace, start, end, subject.digests)
+                if finding := _examine(subject, subject.watcher, cache, key):
+                    yield finding
+                    break
 
 
 def _list_silences(versions: Sequence[Version], calls: Sequence[Call], until: float) -> Iterator[tuple[float, float]]:

@@ -9,14 +9,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Hashable, Sequence
-from contextlib import suppress
 from heapq import heappop, heappush
 from math import inf, prod
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body, matters
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
 from kubeproof.conformance.systems.kubernetes.explain.syncs import Sync, run_sync
@@ -154,8 +153,7 @@ class Search:
     def _measure(self, extra: Request | None) -> Miss:
         call = self._required[-1]
         if extra and extra.method == call.method and extra.path == call.path:
-            with suppress(*MALFORMED):
-                return Miss(extra, (*compare_write(call, decode_body(extra), self.cache.store, self._subject.ignored),))
+            return Miss(extra, (*compare_write(call, decode_body(extra), self.cache.store, self._subject.ignored),))
         return Miss(extra)
 
 

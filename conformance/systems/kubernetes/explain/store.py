@@ -9,21 +9,23 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from math import inf
 from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, Settings, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
     ANY_REVISION,
     NO_START,
     NO_WRITE,
+    Clean,
     Timeline,
     Version,
     derive_versions,
+    make_stand_in,
 )
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import (
     ENDPOINTS,
     NAMESPACES,
@@ -65,7 +67,9 @@ class Summary(NamedTuple):
 class Store:
     """The history that some calls show. They must be in the order of their ends."""
 
-    def __init__(self, calls: Sequence[Call], settings: Settings, before: Summary | None = None) -> None:
+    def __init__(
+        self, calls: Sequence[Call], settings: Settings, before: Summary | None = None, clean: Clean = lambda version: version
+    ) -> None:
         before = before or Summary({}, set(), [])
         self.calls = calls
         self.settings = settings
@@ -88,7 +92,7 @@ class Store:
             own = groups[resource, key]
             if resource == ENDPOINTS and not settings.is_complete:
                 own += self._list_silent_deletions(key)
-            if versions := derive_versions(own, timeline, before.versions.get((resource, key))):
+            if versions := derive_versions(own, timeline, before.versions.get((resource, key)), clean):
                 self._add(resource, key, versions)
         self._unlogged.sort()
         self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if self._shows_disturbance(call)]])
@@ -116,8 +120,7 @@ class Store:
         bindings = defaultdict(list)
         for key in self.list_keys(PODS):
             for version in self.list_versions(PODS, key):
-                with suppress(*MALFORMED):
-                    node = (version.value or {})["spec"]["nodeName"]
+                if node := at(version.value, "spec", "nodeName"):
                     if version.call.subresource == "binding":
                         bindings[node].append(version)
                     elif version.call.subresource == "status" and not version.call.sender:
@@ -234,15 +237,11 @@ class Store:
             values: set[Hashable] = set()
             unknown = {(UNKNOWN, key.namespace), (UNKNOWN, "")}
             for version in self.list_versions(resource, key):
-                try:
-                    if version.value:
-                        values.update(index(version.value))
-                    elif version.lack and version.call.body and _is_creation(version.call):
-                        body = version.call.body
-                        values.update(index(body | {"metadata": body["metadata"] | {"namespace": key.namespace}}))
-                    elif version.lack and (_is_creation(version.call) or self.has_start("")):
-                        values |= unknown
-                except MALFORMED:
+                if version.value:
+                    values.update(index(version.value))
+                elif version.lack and version.call.body and version.call.method == "POST" and not version.call.subresource:
+                    values.update(index(make_stand_in(version.call)))
+                elif version.lack and (_is_creation(version.call) or self.has_start("")):
                     values |= unknown
             for value in values:
                 built[value].append(key)
@@ -253,8 +252,8 @@ def _guess_start(versions: list[Version]) -> None:
     """Let an object whose creation is not recorded have its first known state since its creationTimestamp."""
     start = Version(versions[0].call, -inf, -inf, 0, inf, None, NO_START)
     versions.insert(0, start)
-    with suppress(*MALFORMED, StopIteration):
-        count, known = next((index, version.value) for index, version in enumerate(versions) if version.value)
+    count, known = next(((index, version.value) for index, version in enumerate(versions) if version.value), (0, None))
+    if known and not versions[count].lack:
         start.began = seconds(known["metadata"]["creationTimestamp"])
         start.ended = start.began + 1
         metadata = known["metadata"] | {"resourceVersion": ANY_REVISION}
@@ -297,8 +296,8 @@ def _group_by_object(calls: Iterable[Call], existing: Iterable[tuple[Resource, K
             keys: Iterable[Key] = neighbours
             # Without its response, a deletion of a collection may have had a selector. The namespace controller uses none.
             deletion = call if call.sender else replace(call, code=500)
-            with suppress(*MALFORMED):
-                keys = [key for item in (call.response or {})["items"] or () if (key := key_of(item)) in neighbours]
+            if call.response and "items" in call.response:
+                keys = [key for item in call.response["items"] or () if (key := key_of(item)) in neighbours]
                 deletion = call
             for key in keys:
                 groups[call.resource, key].append(deletion)

@@ -11,9 +11,10 @@ from math import inf
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
+from kubeproof.conformance.systems.kubernetes.explain.versions import make_stand_in
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed
@@ -68,8 +69,6 @@ def run_sync(subject: Subject, attempt: Attempt, omitted: frozenset[Omission], h
                 break
     except (StopIteration, Failed):
         pass
-    except MALFORMED as error:
-        cache.note_lack(f"the reference cannot read the logged objects ({type(error).__name__})")
     # The syncs of one key do not overlap. So what began after a foreign write had ended belongs to a later one.
     return Sync([call for call in sent if not pending or call is attempt.calls[0] or call.began < pending[0].ended], extra)
 
@@ -112,7 +111,11 @@ def _respond(call: Call, cache: Cache) -> Response:
     if call.response:
         return Response(call.code, call.response)
     recent = cache.store.list_recent(call.resource, call.key, call.began, call.ended)
-    return Response(call.code, next((version.value for version in recent if version.value), call.body or {}))
+    if value := next((version.value for version in recent if version.value), None):
+        return Response(call.code, value)
+    if call.method != "DELETE":
+        cache.note_lack(f"the logs lack the responses to writes of {call.resource.plural}")
+    return Response(call.code, make_stand_in(call))
 
 
 def _reject(cache: Cache, request: Request, body: Any, time: float) -> Response | None:

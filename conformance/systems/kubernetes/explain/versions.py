@@ -8,21 +8,32 @@ mentions a version that no call has made, the history gets a version with a `lac
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import accumulate, product
 from math import inf, nextafter
 from operator import attrgetter
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import MALFORMED, Call, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.effects import PARTS, apply_call, is_deletion, is_final, mark_evicted
-from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, Object
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.effects import (
+    PARTS,
+    UnknownEffect,
+    apply_call,
+    is_deletion,
+    is_final,
+    mark_evicted,
+)
+from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, Object, Resource
+from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.controllers.pods import is_ready, phase
 
 ANY_REVISION = "0"
 """The resourceVersion of an object whose real one is not recorded."""
-OPAQUE = (CONFIG_MAPS, SECRETS)
-"""Audit policies omit the bodies of these."""
+OPAQUE: dict[Resource, Object] = {
+    CONFIG_MAPS: {"apiVersion": "v1", "kind": "ConfigMap"},
+    SECRETS: {"apiVersion": "v1", "kind": "Secret", "type": "Opaque"},
+}
+"""Audit policies omit the bodies of these. Each has the fields that stand in for one."""
 UNNAMED_S = 60
 NO_BODY = "the body of a write"
 NO_OUTCOME = "the outcome of a failed write"
@@ -42,6 +53,10 @@ class Version:
     value: Object | None = None
     lack: str = ""
     """What the recording lacks to know this state. The value is then the last known one."""
+
+
+Clean = Callable[[Version], Version]
+"""Returns a version without its value if that is invalid."""
 
 
 class Timeline:
@@ -80,17 +95,17 @@ def find_revision(call: Call) -> int:
     return revision
 
 
-def derive_versions(calls: Sequence[Call], timeline: Timeline, first: Version | None) -> list[Version]:
+def derive_versions(calls: Sequence[Call], timeline: Timeline, first: Version | None, clean: Clean) -> list[Version]:
     """Return the versions of an object in their order. `first` is its version before these calls, if one is known."""
-    versions = [first] if first else []
+    versions = [clean(first)] if first else []
     for version in _order(calls, timeline, first):
         before = versions[-1] if versions else None
         try:
             if before and len(versions) > 1 and _are_concurrent(before, version):
                 # A watch may have delivered the effect of either write without that of the other.
-                versions += _evaluate(replace(version), versions[-2])
-            versions += _evaluate(version, before)
-        except MALFORMED:
+                versions += map(clean, _evaluate(replace(version), versions[-2]))
+            versions += map(clean, _evaluate(version, before))
+        except UnknownEffect:
             versions.append(replace(version, value=before.value if before else None, lack=NO_BODY))
     return versions
 
@@ -185,7 +200,7 @@ def _precedes(exact: Version, vague: Version) -> bool:
         return "deletionTimestamp" not in response["metadata"]
     try:
         return apply_call(response, vague.call) != response
-    except MALFORMED:
+    except UnknownEffect:
         return exact.ended < vague.ended
 
 
@@ -194,10 +209,7 @@ def _removes(call: Call) -> bool:
     response = call.response
     if not response or not call.is_accepted or not call.key.name:
         return False
-    try:
-        return is_final(response) or (call.method == "DELETE" and "deletionTimestamp" not in response["metadata"])
-    except MALFORMED:
-        return False
+    return is_final(response) or (call.method == "DELETE" and "deletionTimestamp" not in response["metadata"])
 
 
 def _evaluate(version: Version, before: Version | None) -> list[Version]:
@@ -246,7 +258,25 @@ def _name_opaque(call: Call) -> Object | None:
     """Return a ConfigMap or Secret that was written without a logged body. A quota counts it, whatever it contains."""
     if call.resource not in OPAQUE or is_deletion(call):
         return None
-    return {"metadata": call.key._asdict()}
+    return OPAQUE[call.resource] | {"metadata": _make_metadata(call)}
+
+
+def make_stand_in(call: Call) -> Object:
+    """Return the sent object in place of a stored one that is not recorded. Whatever reads it must note a lack."""
+    body = call.body if call.method in ("POST", "PUT") and call.body else {}
+    return body | {"metadata": (body.get("metadata") or {}) | _make_metadata(call)}
+
+
+def _make_metadata(call: Call) -> Object:
+    """Return the metadata that every stored object has, with arbitrary values for what is unknown."""
+    return {
+        "namespace": call.key.namespace,
+        "name": call.key.name or "unknown",
+        "uid": "unknown",
+        "resourceVersion": ANY_REVISION,
+        "generation": 1,
+        "creationTimestamp": timestamp(0),
+    }
 
 
 def _shows_unlogged_write(old: Object, call: Call) -> bool:

@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMPONENT_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.verdicts import cite_invalid
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.view import Key
@@ -72,6 +73,8 @@ def add_explanations(
     findings = sorted(account.findings, key=lambda finding: (finding.status is Status.UNDECIDED, bool(finding.doubt)))
     listed = [_list_write(finding, files) for finding in findings[:LISTED]]
     result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
+    for place, problem in sorted(account.invalid.items())[:PRINTED]:
+        result.account.gaps.append(cite_invalid(EXPLAINED.id, place, problem, files))
     proven = [write for write in listed if write.doubt is None]
     remarks = [*result.remarks]
     if proven:

@@ -18,6 +18,7 @@ from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Pr
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, LogFinding
@@ -55,6 +56,8 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     account.findings += list_findings(checker, files, invariants)
     unconfirmed = _list_unconfirmed(checker, files)
     account.gaps += map(_describe_doubt, unconfirmed)
+    for id_, (place, problem) in checker.controllers.invalid.items():
+        account.gaps.append(cite_invalid(id_, place, problem, files))
     overflowed = [id_ for id_ in checker.findings.overflowed if not checker.findings.is_violated(id_)]
     account.gaps += [Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,)) for id_ in overflowed]
     result = CheckedTrace(files.events, account, remarks=[*files.remarks, *_describe_limits(checker)])
@@ -184,6 +187,12 @@ def _list_unconfirmed(checker: LogChecker, files: Sources) -> list[PropertyViola
         for id_, suspects in checker.controllers.unconfirmed.items()
         for suspect in suspects[:KEPT]
     ]
+
+
+def cite_invalid(id_: str, place: int, problem: str, files: Sources) -> Gap:
+    """Return the gap of a property that could not be checked at a place, because an object is invalid."""
+    file, line = files.locate(place)
+    return Gap(GapKind.UNREAD, f"{file}:{line}: {shortened(problem)}", (id_,), (file, line))
 
 
 def _describe_doubt(write: PropertyViolation) -> Gap:

@@ -18,9 +18,6 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
 
-MALFORMED_OBJECT_ERRORS = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
-"""The exceptions that a rule may raise for a malformed object, which no API server has validated."""
-
 
 @cache
 def load_all_rules() -> dict[str, Rule]:

@@ -1,7 +1,8 @@
 """A runtime monitor: checks the rules on each write of a cluster whose API server runs in this process.
 
 Tests of operators use it, as does the check of a Run of `kubeproof serve`. There the writes come from arbitrary clients, so the
-monitor reports every mismatch instead of stopping at the first, and survives objects that a rule cannot read.
+monitor reports every mismatch instead of stopping at the first. The API server has validated all objects, so an exception
+in a rule is a bug of kubeproof.
 """
 
 from __future__ import annotations
@@ -10,15 +11,14 @@ from collections.abc import Callable, Mapping
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS, Checker, describe
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch, list_mismatches
 
 
 class Monitor:
     """Checks writes as they happen, and calls `report` with the id of the rule, each mismatch, and its write or event.
 
-    `checked` has the rules that applied at least once. A rule that
-    cannot read an object goes to `unchecked` with the reason, because its error must not become the response to a client.
+    `checked` has the rules that applied at least once.
     """
 
     def __init__(self, checker: Checker, history: History, report: Callable[[str, Mismatch, object], None]) -> None:
@@ -26,17 +26,13 @@ class Monitor:
         self.history = history
         self.checked: set[str] = set()
         self._report = report
-        self.unchecked: dict[str, str] = {}
 
     def add(self, write: Write) -> None:
         """Check a write that is made at the present time of the history."""
         write = write._replace(time=self.history.now)
         self.history.add(write)
         for rule in self.checker.about(write.kind, write.actor, write.change):
-            try:
-                self.note({rule.id: rule.holds(write, self.history)}, write)
-            except MALFORMED_OBJECT_ERRORS as error:
-                self.unchecked.setdefault(rule.id, f"it cannot read the objects when {describe(None, write)}: {error!r}")
+            self.note({rule.id: rule.holds(write, self.history)}, write)
 
     def note(self, results: Mapping[str, Check], cause: object) -> None:
         """Record the results of rules about one write or event."""

@@ -121,9 +121,7 @@ class ApiChecker(ComparingChecker):
     def _compare(self, line: int, exchange: Exchange, code: int, response: Any) -> None:
         if exchange.code is UNSET:
             raise CannotBeJudged("code: expected the HTTP status of the response")
-        difference = self._comparison.find_difference(
-            normalize_response(response), _normalize_recorded(exchange.answer), "answer"
-        )
+        difference = self._comparison.find_difference(normalize_response(response), normalize_response(exchange.answer), "answer")
         if code != exchange.code:
             difference = Difference("code", code, exchange.code)
         if difference:
@@ -206,11 +204,3 @@ def _adopt_generated_name(status: Any, recorded: Any, sent: dict[str, Any]) -> A
             if not sent["metadata"].get("name") and generated.fullmatch(own) and generated.fullmatch(seen):
                 return status | {"details": status["details"] | {"name": seen}}
     return status
-
-
-def _normalize_recorded(recorded: Any) -> Any:
-    """Normalize a recorded response again, since users may edit recordings. A malformed one is returned unchanged."""
-    try:
-        return normalize_response(recorded)
-    except (AttributeError, LookupError, TypeError, ValueError):
-        return recorded

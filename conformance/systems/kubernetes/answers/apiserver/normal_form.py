@@ -13,7 +13,9 @@ import json
 import re
 from collections.abc import Iterable
 from functools import partial
-from typing import Any
+from typing import Any, NotRequired, TypedDict
+
+import msgspec
 
 Object = dict[str, Any]
 
@@ -36,8 +38,51 @@ KINDS = {
     "TokenRequest", "TokenReview", "SelfSubjectReview", "SelfSubjectAccessReview", "SelfSubjectRulesReview",
     "SubjectAccessReview", "LocalSubjectAccessReview",
 }  # fmt: skip
-PARTS = {"Table": {"rows"}, "APIGroupList": {"groups"}, "APIResourceList": {"resources"}, "APIGroupDiscoveryList": {"items"}}
 STREAMS = {"log", "exec", "attach", "portforward", "proxy"}
+
+
+class _Row(TypedDict):
+    cells: list[Any]
+
+
+class _Named(TypedDict):
+    name: str
+
+
+class _OfKind(TypedDict):
+    kind: str
+
+
+class _Resource(_Named, _OfKind):
+    pass
+
+
+class _Subresource(TypedDict):
+    subresource: str
+    responseKind: _OfKind
+
+
+class _AggregatedResource(TypedDict):
+    responseKind: _OfKind
+    subresources: NotRequired[list[_Subresource]]
+
+
+class _AggregatedVersion(TypedDict):
+    resources: list[_AggregatedResource]
+
+
+class _AggregatedGroup(TypedDict):
+    metadata: dict[str, str | None]
+    versions: list[_AggregatedVersion]
+
+
+PARTS: dict[str, tuple[str, Any]] = {
+    "Table": ("rows", list[_Row]),
+    "APIGroupList": ("groups", list[_Named]),
+    "APIResourceList": ("resources", list[_Resource]),
+    "APIGroupDiscoveryList": ("items", list[_AggregatedGroup]),
+}
+"""By kind, the field that is normalized, with its schema. Users may edit recordings, so another value is compared as it is."""
 
 
 def normalize_response(value: Any) -> Any:
@@ -64,7 +109,18 @@ def _get_meta_kind(value: Object) -> str:
     kind = value.get("kind")
     version = str(value.get("apiVersion", "v1"))
     is_own = version == "v1" or version.startswith(("meta.k8s.io/", "apidiscovery.k8s.io/"))
-    return kind if is_own and isinstance(kind, str) and value.keys() >= PARTS.get(kind, set()) else ""
+    return kind if is_own and isinstance(kind, str) and _has_part(value, kind) else ""
+
+
+def _has_part(value: Object, kind: str) -> bool:
+    if kind not in PARTS:
+        return True
+    field, schema = PARTS[kind]
+    try:
+        msgspec.convert(value.get(field), schema)
+    except msgspec.ValidationError:
+        return False
+    return True
 
 
 def _normalize_object(value: Object) -> Object:
@@ -78,7 +134,7 @@ def _normalize_object(value: Object) -> Object:
         omitted |= BUILD
     normal = {name: _normalize_field(name, child) for name, child in value.items() if name not in omitted}
     if kind == "Table":
-        for row in normal.get("rows") or ():
+        for row in normal["rows"]:
             row["cells"] = [AGE.sub("<age>", cell) if isinstance(cell, str) else cell for cell in row["cells"]]
     return normal
 

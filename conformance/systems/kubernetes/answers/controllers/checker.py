@@ -19,7 +19,6 @@ from typing import Any
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import create_cloud, find_cloud_differences
@@ -116,8 +115,6 @@ class ControllersChecker(ComparingChecker):
             self._cluster.run_until_quiet(max(0, (step.seconds or 0) - elapsed_s), (step.seconds or LONGEST_S) + 2, QUIET_S)
         except Unrest as problem:
             raise Difference(line, step.number, "", "", "a converged state", Described(str(problem))) from None
-        except (KeyError, TypeError, AttributeError) as error:
-            raise CannotBeJudged(f"do: expected steps that can be taken: {error!r}") from None
         sent = self._cluster.writes
         self._cluster.writes = []
         objects = self._list_recorded_objects()

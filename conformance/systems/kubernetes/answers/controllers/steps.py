@@ -12,6 +12,7 @@ import re
 from typing import Any
 
 from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.systems.kubernetes.answers.controllers.actions import read_arguments
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import set_cloud
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
 from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import (
@@ -31,7 +32,6 @@ from kubeproof.impl.client.requests import NODES, PODS, Resource, create, get
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import Cloud
 
-ACTIONS = ("create", "patch", "delete", "evict", "pod", "node", "wait", "cloud")
 CONTENT_TYPES = {"json": "application/json-patch+json", "strategic": "application/strategic-merge-patch+json"}
 MERGE = "application/merge-patch+json"
 UID = re.compile(r"\{uid (\w+)/([^{}]+)\}")
@@ -51,10 +51,9 @@ class User:
 
     def perform(self, action: Object) -> Response | None:
         """Perform one action, and return the response if it was a request."""
-        if action.get("do") not in ACTIONS:
-            raise CannotBeJudged(f"do: expected create, patch, delete, evict, pod, node, wait or cloud, got {action.get('do')}")
+        arguments = read_arguments(action)
         perform = getattr(self, f"_{action['do']}")
-        response: Response | None = perform(**{name: argument for name, argument in action.items() if name != "do"})
+        response: Response | None = perform(**arguments)
         return response
 
     # ---- requests
@@ -92,7 +91,9 @@ class User:
         """Set the status of a pod as its kubelet would. With `removed`, let the deletion of a lingering pod finish instead."""
         path = self._resolve_path("Pod", name)
         pod = self._cluster.send(get(path)).body
-        machine = self._machines.get(pod.get("spec", {}).get("nodeName", ""))
+        if pod.get("kind") != "Pod":
+            raise CannotBeJudged(f"name: expected a pod that exists, got {name}")
+        machine = self._machines.get(pod["spec"].get("nodeName", ""))
         if removed and machine:
             machine.removed.add(pod["metadata"]["uid"])
             self._cluster.start(machine.name, machine.make_kubelet(is_ready=True))
@@ -114,6 +115,8 @@ class User:
         """Register a node, or stop or restart its kubelet."""
         if registers:
             self._register(name, **given)
+        elif name not in self._machines:
+            raise CannotBeJudged(f"name: expected a node that has registered, got {name}")
         elif kubelet == "stops":
             self._cluster.stop(name)
         elif kubelet in ("returns", "not ready"):

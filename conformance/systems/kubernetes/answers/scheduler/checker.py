@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import Cluster, read
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.decisions import decide
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, SchedulerHeader, flatten_decision
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
@@ -49,8 +50,10 @@ class DecisionChecker(ComparingChecker):
         pod = read("pods", case.pod)
         try:
             expected = flatten_decision(decide(self._profile, PodInfo(pod), self._cluster.take_snapshot()))
-        except (LookupError, ValueError) as error:
-            raise CannotBeJudged(f"{case.case}: expected objects that the API server accepts: {error!r}") from None
+        except READ_ERRORS:
+            if problem := self._cluster.describe_invalid(pod):
+                raise CannotBeJudged(f"{case.case}: expected objects that the API server accepts: {problem}") from None
+            raise
         recorded = flatten_decision(case.expect)
         self._cluster.change(pod, case.then)
         for key in sorted({*expected, *recorded}, key=lambda fact: (FIELDS.index(fact.field), fact)):

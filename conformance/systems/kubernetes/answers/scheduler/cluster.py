@@ -7,15 +7,20 @@ decision.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
+from itertools import chain
 
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import Afterwards, Object
+from kubeproof.conformance.systems.kubernetes.objects.validity import list_rejections
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import NotDecodable, decode
 from kubeproof.impl.scheduler.framework import Snapshot
 
 KINDS_BY_RESOURCE = {kind.plural: kind for kind in KINDS}
+LENIENT = re.compile(r"\b(image|template|ports|resources)\b")
+"""The fields that need only their types. Recordings omit images, templates and limits, and have arbitrary ports."""
 
 
 class Cluster:
@@ -30,6 +35,14 @@ class Cluster:
     def take_snapshot(self) -> Snapshot:
         """Return the state on which the next decision is based."""
         return Snapshot.of_lists({**self._lists, "pods": self._pods.values()})
+
+    def describe_invalid(self, pod: Object) -> str:
+        """Return why an API server would reject a pod or an object of the cluster, or ""."""
+        for value in chain([pod], self._pods.values(), *self._lists.values()):
+            for cause in list_rejections(value, value["apiVersion"], value["kind"]):
+                if not LENIENT.search(cause.field):
+                    return f"{value['kind']} {value['metadata']['name']}: {cause.field}: {cause.message}"
+        return ""
 
     def change(self, pod: Object, then: Afterwards) -> None:
         """Apply what happened after the decision about a pod. Its previous nomination, if any, is dropped."""

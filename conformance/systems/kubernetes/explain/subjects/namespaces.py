@@ -20,6 +20,7 @@ from kubeproof.impl.client.requests import (
     NAMESPACES,
     PODS,
     RESOURCE_QUOTAS,
+    SECRETS,
     SERVICE_ACCOUNTS,
     Object,
     Resource,
@@ -61,7 +62,7 @@ def _start_deleter(attempt: Attempt) -> Steps:
             if any(earlier.began < view.since for earlier in own_pass):
                 view.note_lack("the logs lack what a slow pass has listed")
             # Logs lack the finalizers of these, so the conditions are believed if they name none as remaining.
-            conditions = json.dumps(call.body["status"])
+            conditions = json.dumps(at(call.body, "status"))
             resources = [resource for resource in resources if resource not in OPAQUE or resource.plural in conditions]
     elif call.key.name and call.resource not in [kind.resource for kind in STORED]:
         view.note_lack("the reference expects deletecollection of every resource")
@@ -120,8 +121,8 @@ def _start_publisher(attempt: Attempt) -> Steps:
 def _start_tokens(attempt: Attempt) -> Steps:
     """The release signs a token itself, where the reference requests one. So that request gets the logged token."""
     data = at(attempt.calls[0].body, "data") or {}
-    options = DEFAULT._replace(root_ca=b64decode(data.get("ca.crt") or "").decode())
-    issued = Response(201, {"status": {"token": b64decode(data.get("token") or "").decode()}})
+    options = DEFAULT._replace(root_ca=b64decode(data.get("ca.crt") or "").decode(errors="replace"))
+    issued = Response(201, {"status": {"token": b64decode(data.get("token") or "").decode(errors="replace")}})
     steps = attempt.reconcile(tokens(options, AS_RELEASED))
     return intercept(steps, lambda request: issued if request.method == "POST" else FORWARD)
 
@@ -129,10 +130,12 @@ def _start_tokens(attempt: Attempt) -> Steps:
 def _find_tokens(call: Call, store: Store) -> Iterable[Hashable]:
     values = [version.value for version in store.list_versions(call.resource, call.key)]
     if call.resource == SERVICE_ACCOUNTS:
-        names = {secret["name"] for value in values for secret in at(value, "secrets") or ()}
+        names = {secret.get("name", "") for value in values for secret in at(value, "secrets") or ()}
         return [Token(Key(call.key.namespace, name), call.key.name) for name in sorted(names)]
+    if call.resource != SECRETS:
+        return []
     accounts = {at(value, "metadata", "annotations", NAME) for value in values} - {None}
-    return [Token(call.key, account) for account in sorted(accounts) or [""]]
+    return [Token(call.key, account) for account in sorted(accounts)]
 
 
 OF_NAMESPACES = (

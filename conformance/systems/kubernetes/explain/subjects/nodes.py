@@ -104,7 +104,11 @@ def _index_by_range(node: Object) -> list[str]:
 
 
 def _assigns_range(call: Call) -> bool:
-    return call.method == "PATCH" and bool(at(call.body, "spec", "podCIDR"))
+    try:
+        ip_network(at(call.body, "spec", "podCIDR") or "")
+    except ValueError:
+        return False
+    return call.method == "PATCH"
 
 
 OF_NODES = (

@@ -21,7 +21,7 @@ def list_metadata(call: Call, store: Store) -> Iterator[Object]:
 def list_owners(call: Call, store: Store) -> Iterator[Object]:
     """Yield the owner references that the written object has or has recently had."""
     for metadata in list_metadata(call, store):
-        yield from [owner for owner in metadata.get("ownerReferences") or () if "kind" in owner]
+        yield from [owner for owner in metadata.get("ownerReferences") or () if owner.keys() >= {"apiVersion", "kind", "name"}]
 
 
 def find_owner_keys(kind: str, call: Call, store: Store) -> list[Key]:

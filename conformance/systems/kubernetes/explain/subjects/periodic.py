@@ -85,7 +85,7 @@ def _read_scale(view: Cache, request: object) -> object:
     if target is None:
         return Response(404, {})
     metadata = {name: target["metadata"][name] for name in ("name", "uid", "resourceVersion")}
-    spec = {"replicas": target["spec"].get("replicas", 0)}
+    spec = {"replicas": at(target, "spec", "replicas") or 0}
     return Response(200, {"metadata": metadata, "spec": spec, "status": {"selector": "any"}})
 
 

@@ -28,18 +28,18 @@ def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequen
         next_writes.setdefault(call.key, call)
     ranks: dict[str, int] = {}
     for call in sorted(next_writes.values(), key=lambda call: call.method == "POST"):
-        for endpoint in (call.body or {}).get("endpoints") or ():
-            ranks.setdefault(endpoint.get("targetRef", {}).get("name"), len(ranks))
+        for endpoint in items(call.body, "endpoints"):
+            ranks.setdefault(at(endpoint, "targetRef", "name"), len(ranks))
     return sorted(pods, key=lambda pod: ranks.get(pod["metadata"]["name"], len(ranks)))[:count]
 
 
 def _pick_updated(attempt: Attempt, slices: Sequence[Object], count: int) -> Sequence[Object]:
     """Order slices as they are updated. A new one has no name yet, so its ports tell which update it becomes."""
-    updates = [call.body for call in attempt.calls if call.method == "PUT" and call.body]
+    updates = [call.body for call in attempt.calls if call.method == "PUT" and call.resource == ENDPOINT_SLICES]
 
     def is_update_of(value: Object, update: Object) -> bool:
         if name := value["metadata"].get("name"):
-            return bool(name == update["metadata"]["name"])
+            return bool(name == at(update, "metadata", "name"))
         return value["addressType"] == update["addressType"] and ports_key(value["ports"]) == ports_key(update.get("ports"))
 
     def rank(value: Object) -> int:

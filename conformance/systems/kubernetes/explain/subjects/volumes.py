@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import fin
 from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import FORWARD, PreferringView, intercept
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, UNMOUNT_MAX_S, place
 from kubeproof.impl.controllers import DEFAULT
@@ -31,14 +31,15 @@ def _start_binder(attempt: Attempt) -> Steps:
 def _find_items(call: Call, _store: Store) -> Iterator[Hashable]:
     """Yield the claim that a written volume names, whose sync binds both, and the written object itself."""
     if reference := at(call.body, "spec", "claimRef"):
-        yield Item(PERSISTENT_VOLUME_CLAIMS, Key(reference["namespace"], reference["name"]))
-    yield Item(call.resource, call.key)
+        yield Item(PERSISTENT_VOLUME_CLAIMS, Key(reference.get("namespace", ""), reference.get("name", "")))
+    if call.resource in (PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES):
+        yield Item(call.resource, call.key)
 
 
 def _state_binder_doubt(call: Call) -> str:
     annotations = at(call.body, "metadata", "annotations") or {}
     is_built_in = str(annotations.get("pv.kubernetes.io/provisioned-by")).startswith("kubernetes.io/")
-    is_recycled = at(call.body, "spec", "persistentVolumeReclaimPolicy") == "Recycle"
+    is_recycled = call.resource == PODS or at(call.body, "spec", "persistentVolumeReclaimPolicy") == "Recycle"
     if is_built_in or is_recycled or "pv.kubernetes.io/migrated-to" in annotations or call.method == "POST":
         return "the reference has no in-tree volume plugins"
     return ""

@@ -7,6 +7,7 @@ exposes a pod that was created twice.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from enum import Enum, auto
 from functools import partial
@@ -63,7 +64,7 @@ def _pick_logged(attempt: Attempt, candidates: Sequence[Any], count: int) -> Seq
     """Of equally good pods or names of nodes, take those that the logged sync has deleted or has created pods for."""
     ranks: dict[str, int] = {}
     for call in takewhile(lambda call: call.subresource != "status", attempt.calls):
-        if call.resource == PODS:
+        if call.resource == PODS and not call.subresource:
             ranks.setdefault(target_of(call.body) if call.method == "POST" else call.key.name, len(ranks))
 
     def rank(candidate: str | Object) -> int:
@@ -78,7 +79,7 @@ def _read_hash(attempt: Attempt, template: Object, collisions: int | None) -> st
     same = [call for call in created if collisions is None and template_of(call.body) == template]
     for call in (*same, *attempt.calls, *reversed(attempt.earlier)):
         if call.method == "POST" and call.resource in (REPLICA_SETS, CONTROLLER_REVISIONS):
-            return str(call.key.name or call.body["metadata"]["name"]).rpartition("-")[2]
+            return str(call.key.name or at(call.body, "metadata", "name")).rpartition("-")[2]
     return template_hash(template, collisions)
 
 
@@ -110,11 +111,20 @@ def _rolls_cautiously(findings: Sequence[tuple[Call, Finding]], store: Store) ->
         stored = store.find_value(REPLICA_SETS, call.key, call.began)
         before = stored["spec"]["replicas"] if stored else 0
         for path, logged, wanted in finding.differences:
-            if path[-1] == MAXIMUM and int(logged) < int(wanted):
+            if path[-1] == MAXIMUM and _are_counts(logged, wanted) and int(logged) < int(wanted):
                 return True
-            if path == ("spec", "replicas") and min(before, wanted) < logged < max(before, wanted):
+            if (
+                path == ("spec", "replicas")
+                and _are_counts(logged, wanted)
+                and min(before, wanted) < logged < max(before, wanted)
+            ):
                 smaller_steps += 1
     return smaller_steps > 1
+
+
+def _are_counts(*values: object) -> bool:
+    """Whether values are numbers. A wrong write may omit a field, or have any text in an annotation."""
+    return all(re.fullmatch(r"\d{1,10}", str(value)) for value in values)
 
 
 def _start_daemon_set(attempt: Attempt) -> Steps:
@@ -134,7 +144,7 @@ def _start_job(attempt: Attempt) -> Steps:
 
 
 def _untracks(patch: Call) -> bool:
-    return "$deleteFromPrimitiveList/finalizers" in patch.body["metadata"]
+    return "$deleteFromPrimitiveList/finalizers" in (at(patch.body, "metadata") or ())
 
 
 def _find_job_keys(call: Call, store: Store) -> Iterator[Hashable]:

@@ -14,6 +14,7 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.conformance.systems.kubernetes.objects.states import Key
 
@@ -50,13 +51,18 @@ class _Object(TypedDict, total=False):
     allowedTopologies: Any
 
 
+class Undecodable(Exception):
+    """The content of a version is no object of the API."""
+
+
+FIELDS = _Object.__optional_keys__
 _decode: Any = msgspec.json.Decoder(_Object).decode
 _decode_spec = lru_cache(maxsize=1024)(msgspec.json.Decoder().decode)
 """Most writes leave the spec as it is, so their versions share it."""
 
 
 def decode_version(version: Changed, key: Key, old: Object | None) -> Object | None:
-    """Return the object of a version, or None if the logs do not have it. `old` is the one before it."""
+    """Return the object of a version, or None if the logs do not have it. `old` is the one before it. Raises Undecodable."""
     request = version.request
     is_whole = bool(version.content) and version.form not in (facts.REDUCED, facts.PARTIAL)
     # The content may come from another client, which has read only a part of the scaled object.
@@ -64,22 +70,25 @@ def decode_version(version: Changed, key: Key, old: Object | None) -> Object | N
         return _scale(old, version.at, request.replicas)
     if not version.content or version.form == facts.REDUCED:
         return None
-    value: Object = _decode(version.content)
+    try:
+        value: Object = _decode(version.content)
+        if "spec" in value:
+            value["spec"] = _decode_spec(bytes(value["spec"]))
+    except DECODING_ERRORS as error:
+        raise Undecodable(str(error)) from error
     metadata = value.setdefault("metadata", {})
     metadata["namespace"], metadata["name"] = key
     metadata["uid"] = version.uid
     if "ownerReferences" in metadata and not all(
         isinstance(owner.get("uid"), str) and isinstance(owner.get("kind"), str) for owner in metadata["ownerReferences"] or ()
     ):
-        raise msgspec.ValidationError("metadata.ownerReferences: expected a kind and a uid in each")
+        raise Undecodable("metadata.ownerReferences: expected a kind and a uid in each")
     if version.form == facts.PARTIAL:
         # The garbage collector and the namespace controller write and receive only metadata.
         if old is None or request is None or request.subresource:
             return None
         has_same_spec = request.verb == "delete" or metadata.get("generation") == old["metadata"].get("generation")
         return old | {"metadata": metadata} if has_same_spec else None
-    if "spec" in value:
-        value["spec"] = _decode_spec(bytes(value["spec"]))
     if "kind" not in value and version.resource in KINDS:  # the items of a list have none
         value["kind"] = KINDS[version.resource].name
     return value

@@ -63,14 +63,19 @@ def _apply_body(value: Object, outcome: Outcome) -> Object:
     sent = msgspec.json.decode(outcome.sent)
     if request.verb == "patch":
         sent = apply_patch(value, sent, is_strategic=request.sender in _STRATEGIC_SENDERS)
+    has_spec = isinstance(value.get("spec"), dict)
     if request.subresource == "scale":
+        if not has_spec:
+            raise Ambiguous
         return _replace_spec(value, value["spec"] | {"replicas": at(sent, "spec", "replicas") or 0})
     kept = {key: part for key, part in value["metadata"].items() if key not in _WRITABLE_METADATA}
-    metadata = kept | {key: part for key, part in sent["metadata"].items() if key in _WRITABLE_METADATA}
+    metadata = kept | {key: part for key, part in sent.get("metadata", {}).items() if key in _WRITABLE_METADATA}
     if request.subresource == "status":
         return value | {"metadata": metadata, "status": sent.get("status")}
+    if not has_spec or not isinstance(sent.get("spec"), dict):
+        raise Ambiguous
     # The body of an update is logged with its defaults.
-    if "spec" not in value or (request.verb == "patch" and _may_get_defaults(value["spec"], sent["spec"])):
+    if request.verb == "patch" and _may_get_defaults(value["spec"], sent["spec"]):
         raise Ambiguous
     return _replace_spec(value | {"metadata": metadata}, sent["spec"])
 

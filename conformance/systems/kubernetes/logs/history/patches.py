@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 
 _MERGE_KEYS = {
     "metadata.ownerReferences": "uid",
@@ -29,7 +29,7 @@ _REMOVAL = "$deleteFromPrimitiveList/"
 _REPLACE = {"$patch": "replace"}
 
 
-class Ambiguous(ValueError):
+class Ambiguous(Exception):
     """The log does not tell what a write has made of its object."""
 
 
@@ -48,18 +48,18 @@ def _apply_operation(value: Any, path: list[str], operation: Object) -> Any:
     """Apply a step of a JSON patch. The positions in a list depend on concurrent writes, so they are not followed."""
     if operation["op"] == "test":
         return value
-    if "from" in operation or not isinstance(value, dict):
+    if "from" in operation or not path or not isinstance(value, dict):
         raise Ambiguous
     key = path[0].replace("~1", "/").replace("~0", "~")
     if len(path) > 1:
         return value | {key: _apply_operation(value.get(key), path[1:], operation)}
     if operation["op"] == "remove":
         return {other: part for other, part in value.items() if other != key}
-    return value | {key: operation["value"]}
+    return value | {key: operation.get("value")}
 
 
-def _merge_map(value: Object, patch: Object, prefix: str, is_strategic: bool) -> Object:
-    merged = dict(value)
+def _merge_map(value: Any, patch: Object, prefix: str, is_strategic: bool) -> Object:
+    merged = dict(value) if isinstance(value, dict) else {}
     for key, part in patch.items():
         if key.startswith(_ORDER):
             continue  # No rule depends on the order of a merged list.
@@ -79,7 +79,9 @@ def _merge_map(value: Object, patch: Object, prefix: str, is_strategic: bool) ->
     return merged
 
 
-def _merge_list(items: list[Any], patch: list[Any], path: str, is_strategic: bool) -> list[Any]:
+def _merge_list(items: Any, patch: list[Any], path: str, is_strategic: bool) -> list[Any]:
+    if not isinstance(items, list):
+        return patch
     if _REPLACE in patch:
         return [item for item in patch if item != _REPLACE]
     key = _MERGE_KEYS.get(path)
@@ -87,6 +89,8 @@ def _merge_list(items: list[Any], patch: list[Any], path: str, is_strategic: boo
         if path.startswith(_REPLACED) or all(item in patch for item in items):
             return patch
         raise Ambiguous
+    if not all(isinstance(at(item, key), str) for item in (*items, *patch)):
+        raise Ambiguous  # The list of a custom resource may have the same name, and other items.
     merged = {item[key]: item for item in items}
     for item in patch:
         if item.get("$patch") == "delete":

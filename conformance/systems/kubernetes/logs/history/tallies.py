@@ -11,7 +11,7 @@ The rules accept whatever a stale cache justifies, but logs do not show caches. 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from itertools import combinations
@@ -28,13 +28,14 @@ from kubeproof.conformance.systems.kubernetes.logs.history.completeness import C
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
+from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
-from kubeproof.conformance.systems.kubernetes.logs.history.writes import WriteReconstructor
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace, owners
+from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
-from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS, Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch, Rule
 
 LAG_S = 5.0
@@ -46,7 +47,6 @@ RENEWAL_S = 4.0
 ORDERED_MAX = 5
 """Of up to this many writes in flight, every subset is tried as having come later."""
 RECORD = "add `kubeproof record kubernetes --all-fields`"
-MALFORMED = "objects lack fields that an API server would have filled in, or have invalid ones"
 IN_FLIGHT = f"other writes were in flight, and only a watch tells their order; {RECORD}"
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
 """The scheduler of a simulated cluster may have these profiles."""
@@ -123,6 +123,8 @@ class Summary(NamedTuple):
 
     tallies: dict[str, Tally]
     complete: Completeness
+    invalid: Mapping[str, Invalid] = {}
+    """By rule, the first invalid object that has kept it from checking a write. Each is a gap."""
 
 
 class Tallies:
@@ -142,6 +144,7 @@ class Tallies:
         self._timing = Timing(self._cluster)
         self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip)
         self._tallies = {rule.id: Tally() for rule in settings.rules}
+        self._invalid: dict[str, Invalid] = {}
         self._renewed: dict[str, float] = {}
         self._disturbed_until = self._horizon = self._passed = 0.0
         self._revision = 0
@@ -168,7 +171,10 @@ class Tallies:
 
     def finish(self) -> Summary:
         """Return what the rules have found."""
-        return Summary(self._tallies, self._writes.completeness)
+        for kind, invalid in self._writes.invalid.items():
+            for rule in self._checker.about(kind, None, None):
+                self._invalid.setdefault(rule.id, invalid)
+        return Summary(self._tallies, self._writes.completeness, self._invalid)
 
     def _check(self, write: Write, place: int) -> None:
         self._revision = write.revision or self._revision
@@ -183,6 +189,19 @@ class Tallies:
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
 
     def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
+        """Check a write against a rule, or note the invalid object that keeps the rule from it."""
+        try:
+            self._run_rule(rule, write, place, known_actor)
+        except READ_ERRORS:
+            read = [
+                version.write for latest in self._store.list_read(self._store.reading) for version in iter_version_chain(latest)
+            ]
+            problem = describe_invalid((each.kind, value) for each in (write, *read) for value in (each.new, each.old))
+            if not problem:
+                raise
+            self._invalid.setdefault(rule.id, Invalid(place, problem))
+
+    def _run_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
         """Run one rule on a write, and count it as checked, as skipped for a reason, or as a suspect."""
         tally = self._tallies[rule.id]
         self._store.reading = reading = Reading(self._cluster.observed, rule.monotone)
@@ -192,9 +211,6 @@ class Tallies:
             finding = rule.holds(write, self._cluster)
         except Unrecorded as missing:
             tally.skipped[_describe_missing(str(missing))] += 1
-            return
-        except MALFORMED_OBJECT_ERRORS:
-            tally.skipped[MALFORMED] += 1
             return
         if isinstance(finding, Mismatch):
             if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
@@ -231,8 +247,6 @@ class Tallies:
             doubt = self._try_orders(rule, write)
         except Unrecorded as missing:
             return _describe_missing(str(missing))
-        except MALFORMED_OBJECT_ERRORS:
-            return MALFORMED
         finally:
             cluster.observed = cluster.read = usual
         if doubt != "":

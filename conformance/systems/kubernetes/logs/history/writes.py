@@ -15,24 +15,26 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import cache, cached_property
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, parse_resource_version
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, describe_named_object, parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, name_scope
-from kubeproof.conformance.systems.kubernetes.logs.history.decoding import decode_version
+from kubeproof.conformance.systems.kubernetes.logs.history.decoding import Undecodable, decode_version
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.inference import apply_outcome, mark_deleted
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Vanished
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
+from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid, describe_invalid_body
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, at, is_deleted, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import IN, Key
+from kubeproof.conformance.systems.kubernetes.objects.states import IN, Key, iter_version_chain
 from kubeproof.conformance.systems.kubernetes.objects.writes import (
     BINDS,
     CREATES,
@@ -44,7 +46,6 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
     WORKLOADS,
     Write,
 )
-from kubeproof.conformance.systems.kubernetes.rules.checker import MALFORMED_OBJECT_ERRORS
 from kubeproof.impl.apiserver.messages import Request
 
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
@@ -59,6 +60,13 @@ _CHANGES = {
 """The changes that a request may make, by its subresource or verb."""
 _EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DELETION, facts.EMPTIED: _DELETION}
 """The changes that the result of an Outcome implies."""
+
+
+class Invalid(NamedTuple):
+    """What is wrong with an object that the write at a place needs."""
+
+    place: int
+    problem: str
 
 
 class WriteReconstructor:
@@ -86,6 +94,8 @@ class WriteReconstructor:
         """By UID, the last responses from which the latest version of an object is inferred."""
         self._timed_out: Counter[tuple[str, str]] = Counter()
         """By kind and namespace, the creations that may have been stored although they have failed."""
+        self.invalid: dict[str, Invalid] = {}
+        """By kind, the first object that was skipped because it is invalid."""
         self._begin = 0
         """The first revision that a request in the audit logs has certainly made."""
 
@@ -97,10 +107,22 @@ class WriteReconstructor:
     def take_version(self, version: Changed) -> None:
         """Add the write that has made a version."""
         self._history.now = version.time
+        kind = version.resource
         try:
             self._add_version(version, version.request)
-        except MALFORMED_OBJECT_ERRORS:
-            self._note_unreadable(version.resource, version.name)
+        except Ambiguous:
+            self._skip_object(kind, version.name)
+        except Undecodable as error:
+            problem = f"{describe_named_object(kind, version.name)} is invalid: {error}"
+            self._skip_invalid(kind, version.name, Invalid(version.place, problem))
+        except READ_ERRORS:
+            problem = self._describe_invalid(kind, version.name, version.outcomes)
+            if not problem and version.change != facts.DELETED:
+                key = _split_name(version.name)
+                problem = describe_invalid([(kind, decode_version(version, key, self._get_latest(kind, key)))])
+            if not problem:
+                raise
+            self._skip_invalid(kind, version.name, Invalid(version.place, problem))
 
     def take_outcome(self, outcome: Outcome, time: float) -> None:
         """Add the write that a response without a version implies."""
@@ -112,8 +134,13 @@ class WriteReconstructor:
             return
         try:
             self._infer(outcome)
-        except MALFORMED_OBJECT_ERRORS:
-            self._note_unreadable(outcome.resource, outcome.name)
+        except Ambiguous:
+            self._skip_object(outcome.resource, outcome.name)
+        except READ_ERRORS:
+            problem = self._describe_invalid(outcome.resource, outcome.name, [outcome])
+            if not problem:
+                raise
+            self._skip_invalid(outcome.resource, outcome.name, Invalid(outcome.request.place, problem))
 
     def take_absence(self, absent: Vanished) -> None:
         """Remove an object whose deletion is in no log."""
@@ -122,8 +149,18 @@ class WriteReconstructor:
         if old is not None and uid(old) == absent.uid:
             self._remove_unlogged(absent.resource, key, old, is_watched=False)
 
-    def _note_unreadable(self, kind: str, name: str) -> None:
-        """Skip an object that cannot be decoded. The logs stay valid, since other properties need fewer fields."""
+    def _describe_invalid(self, kind: str, name: str, outcomes: Sequence[Outcome]) -> str:
+        """Return what is wrong with the recent versions of an object, or with the bodies that were sent to it, or ""."""
+        versions = iter_version_chain(self._store.latest[kind].get(_split_name(name)))
+        values = [(kind, value) for version in versions for value in (version.write.new, version.write.old)]
+        return describe_invalid_body(outcomes) or describe_invalid(values)
+
+    def _skip_invalid(self, kind: str, name: str, invalid: Invalid) -> None:
+        """Skip an invalid object. The logs stay valid, since other properties need fewer fields."""
+        self.invalid.setdefault(kind, invalid)
+        self._skip_object(kind, name)
+
+    def _skip_object(self, kind: str, name: str) -> None:
         self._store.mark_unknown(kind, _split_name(name), is_new=True)
         self._skip_request(kind, None)
 

@@ -9,7 +9,7 @@ they may lack some, the write is named, and the rule is `unknown`.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Set
+from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import contextmanager
 from functools import partial
 
@@ -43,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
     Tally,
 )
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
+from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
@@ -160,6 +161,11 @@ class Controllers(of_logs.Rule):
                 self.unchecked[rule.id] = why
             else:
                 self.checked(rule.id)
+
+    @property
+    def invalid(self) -> Mapping[str, Invalid]:
+        """By rule, the first invalid object that has kept it from checking a write."""
+        return self._summary.invalid
 
     def has_skipped(self, rule: Rule) -> bool:
         """Whether the logs have a write that a rule is about, but lack what it needs."""

@@ -248,7 +248,7 @@ def test_a_rejected_renewal_shows_a_former_leader_whose_tenure_is_not_logged():
 def test_an_object_that_cannot_be_indexed_is_no_pass_and_no_error(parts):
     logs = cluster("a")
     logs.write(CONTROLLER, "pods", "team/b", **{"spec": SPEC, **parts})
-    assert verdict(ended(logs), two_pods) == "not checked"
+    assert verdict(ended(logs), two_pods) == "unknown"
 
 
 def test_of_two_requests_with_one_version_the_deletion_has_deleted():

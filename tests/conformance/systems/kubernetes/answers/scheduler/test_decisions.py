@@ -133,3 +133,28 @@ def test_what_cannot_be_judged(tmp_path, cases, head, problem):
     result = check(tmp_path / "decisions", cases, head)
     assert result.verdict is Verdict.INVALID
     assert problem in result.message
+
+
+def require_size(operator, bound):
+    term = {"matchExpressions": [{"key": "size", "operator": operator, "values": [bound]}]}
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}}
+    cases = changed(0, "pod/spec/affinity", affinity)
+    cases[0]["cluster"]["nodes"][1]["metadata"]["labels"] = {"size": "2"}
+    return cases
+
+
+def test_an_object_that_the_reference_cannot_read_is_named(tmp_path):
+    result = check(tmp_path / "decisions", require_size("Near", "1"))
+    assert result.verdict is Verdict.INVALID
+    assert "Pod web: spec.affinity" in result.message
+
+
+def test_a_bound_that_is_no_number_selects_no_node(tmp_path):
+    result = check(tmp_path / "decisions", require_size("Gt", "large"))
+    assert (result.verdict, result.details["plugin"]) == (Verdict.VIOLATED, "NodeAffinity")
+
+
+def test_a_bug_of_the_reference_is_no_invalid_input(tmp_path, monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.answers.scheduler.checker.decide", lambda *_: {}["sepc"])
+    with pytest.raises(KeyError, match="sepc"):
+        check(tmp_path / "decisions")
