@@ -16,23 +16,22 @@ from collections.abc import Collection, Sequence
 from kubeproof.conformance.conform.components import VERSION
 from kubeproof.conformance.operators.harness.record import Key, Record, RuleFinding, Witness
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
-from kubeproof.conformance.systems.kubernetes.explain.wording import describe_finding
+from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served
 from kubeproof.impl.release import Release
 
 EXPLAINED = "writes_are_explained"
 NOT_MODELLED = "the reference does not model this release or configuration"
-CUT_OFF = "the search for a cache was cut off"
 
 
 def explain_record(record: Record, release: Release, custom: Collection[str], *, is_modelled: bool) -> tuple[Record, list[str]]:
-    """Return the record with a verdict on its writes, and a sentence for each difference.
+    """Return the record with the findings and gaps of its writes, and a sentence for each difference.
 
     A component `is_modelled` if it is of that release, and has its default features.
     """
@@ -42,34 +41,34 @@ def explain_record(record: Record, release: Release, custom: Collection[str], *,
         return record, []
     lag_s = own[-1].ended - record.started_at + Settings().lag_s
     account = explain_writes(calls, Settings(lag_s, lag_s, is_complete=True, custom=custom))
-    findings = [finding for finding in account.findings if finding.status is not Status.MISSING]
+    deviations = [deviation for deviation in account.deviations if deviation.status is not Status.MISSING]
     if _is_upgrade(record):
         # The first process is the older program. What it has left, such as the hashes of revisions, is of its release.
         older = {call.place for call in own if call.process == "1"}
-        findings = [finding for finding in findings if finding.place not in older]
+        deviations = [deviation for deviation in deviations if deviation.place not in older]
         is_modelled = False
     if not is_modelled:
-        findings = [*map(_allow_for_features, findings)]
-    sentences = [_mask_names(describe_finding(finding), calls) for finding in findings]
-    proven = [finding for finding in findings if not finding.doubt]
+        deviations = [*map(_allow_for_features, deviations)]
+    sentences = [_mask_names(describe_deviation(deviation), calls) for deviation in deviations]
     by_place = {call.place: call for call in own}
-    wrong = [_locate(finding, by_place[finding.place], record) for finding in proven]
-    gaps = [
-        Gap(GapKind.LIMIT, f"{sentence} ({finding.doubt})", (EXPLAINED,))
-        for sentence, finding in zip(sentences, findings, strict=True)
-        if finding.doubt == CUT_OFF
-    ]
+    findings = []
+    undecided = []
+    for deviation, sentence in zip(deviations, sentences, strict=True):
+        if deviation.gap is None:
+            findings.append(_locate(deviation, by_place[deviation.place], record))
+        else:
+            undecided.append(Gap(deviation.gap.kind, f"{sentence} ({deviation.gap.reason})", (EXPLAINED,)))
+    gaps = [gap for gap in undecided if gap.kind is GapKind.LIMIT]
     gaps += [Gap(GapKind.UNREAD, problem, (EXPLAINED,)) for problem in account.invalid.values()]
-    record = record._replace(rule_findings=(*record.rule_findings, *wrong), gaps=(*record.gaps, *gaps[:1]))
-    if findings and not proven:
-        reasons = [f"{sentence} ({finding.doubt})" for sentence, finding in zip(sentences, findings, strict=True)]
-        record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: max(reasons, key=is_cut_off)})
+    record = record._replace(rule_findings=(*record.rule_findings, *findings), gaps=(*record.gaps, *gaps[:1]))
+    if undecided and not findings:
+        record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: undecided[0].reason})
     if any(status is not Status.EXEMPT for _, status in account.counts):
         record = record._replace(checked_rules=record.checked_rules | {EXPLAINED})
     return record, [*dict.fromkeys(sentences)]
 
 
-def _locate(finding: Finding, call: Call, record: Record) -> RuleFinding:
+def _locate(deviation: Deviation, call: Call, record: Record) -> RuleFinding:
     """Return the finding of a wrong request, with the write that it has caused to its object, if any."""
     served = record.journal[call.place]
     assert isinstance(served, Served)
@@ -81,12 +80,7 @@ def _locate(finding: Finding, call: Call, record: Record) -> RuleFinding:
         if write.key == key and (value := write.new or write.old):
             witness = Witness(position, write, (value,))
             break
-    return RuleFinding(EXPLAINED, describe_finding(finding), call.method, (key,), served.step, (witness,))
-
-
-def is_cut_off(reason: str) -> bool:
-    """Whether a property is unchecked only because the search for an explanation has reached its limit."""
-    return reason.endswith(f"({CUT_OFF})")
+    return RuleFinding(EXPLAINED, describe_deviation(deviation), call.method, (key,), served.step, (witness,))
 
 
 def _is_upgrade(record: Record) -> bool:
@@ -96,16 +90,16 @@ def _is_upgrade(record: Record) -> bool:
     return len(versions) > 1 or any(fault.kind == "upgrade" for fault in record.test.faults)
 
 
-def _allow_for_features(finding: Finding) -> Finding:
+def _allow_for_features(deviation: Deviation) -> Deviation:
     """Other releases and gates add, omit and reorder writes and fields. None lets the same patch give a field another value."""
     contradictions = tuple(
         difference
-        for difference in finding.differences
+        for difference in deviation.differences
         if matters(difference) and None not in (difference.logged, difference.reference)
     )
-    if contradictions and finding.request.startswith("PATCH") and finding.request == finding.reference:
-        return finding._replace(differences=contradictions)
-    return finding._replace(doubt=NOT_MODELLED)
+    if contradictions and deviation.request.startswith("PATCH") and deviation.request == deviation.reference:
+        return deviation._replace(differences=contradictions)
+    return deviation._replace(gap=Gap(GapKind.UNREAD, NOT_MODELLED))
 
 
 def _mask_names(sentence: str, calls: Sequence[Call]) -> str:

@@ -4,12 +4,13 @@ import json
 
 import pytest
 
-from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record, is_cut_off
+from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.reference import choose_release, is_modelled, make_reference_command
 from kubeproof.conformance.operators.harness.inputs import Fault, Point
 from kubeproof.conformance.operators.harness.record import Entry
 from kubeproof.conformance.operators.harness.replacement import read_options
 from kubeproof.conformance.operators.harness.server import Server
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.journal import POSTPONED, list_calls
 from kubeproof.impl.client.candidate import Candidate
@@ -130,7 +131,7 @@ def test_the_writes_of_an_older_version_are_not_blamed_on_the_newer():
 def test_a_search_that_was_cut_off_is_named(monkeypatch):
     monkeypatch.setattr(Budget, "pay", lambda *_, **__: False)
     record, _ = explain(plant_another_image(run(SCALING)[1]))
-    assert is_cut_off(record.unchecked_rules[EXPLAINED])
+    assert [(gap.kind, gap.properties) for gap in record.gaps] == [(GapKind.LIMIT, (EXPLAINED,))]
 
 
 def test_a_difference_of_an_unknown_release_only_keeps_the_property_from_holding():

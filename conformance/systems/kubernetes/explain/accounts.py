@@ -1,4 +1,7 @@
-"""The output of the engine: how many writes of each controller are explained, and a `Finding` for each of the others."""
+"""What engine.py returns: how many writes of each controller the reference explains, and a `Deviation` for each of the others.
+
+A deviation is only an observation. Commands report one without a gap as a finding.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Placeholders, find_confidential
 
 
@@ -31,7 +35,7 @@ class Difference(NamedTuple):
     reference: Any
 
 
-class Finding(NamedTuple):
+class Deviation(NamedTuple):
     """A write that is not explained. For a missing one, `place` is that of the change which called for it."""
 
     status: Status
@@ -44,35 +48,35 @@ class Finding(NamedTuple):
     """The same of the nearest write of the reference, or "" if that writes nothing."""
     differences: tuple[Difference, ...] = ()
     """If only one side writes the object, the other has its stored values."""
-    doubt: str = ""
-    """Why this proves no violation, or "" if it does."""
+    gap: Gap | None = None
+    """Why this proves no violation, or None if it does."""
 
 
 @dataclass
-class Account:
-    """The counts by controller and status, and the findings."""
+class WriteAccount:
+    """The counts by controller and status, and the deviations."""
 
     counts: Counter[tuple[str, Status]] = field(default_factory=Counter)
-    findings: list[Finding] = field(default_factory=list)
+    deviations: list[Deviation] = field(default_factory=list)
     invalid: dict[int, str] = field(default_factory=dict)
     """What is wrong with the calls whose objects were omitted, by their places. Each is a gap."""
     syncs: int = 0
     """How many syncs of the reference were run."""
 
-    def note(self, finding: Finding) -> None:
+    def note(self, deviation: Deviation) -> None:
         """Count a write that is not explained. Results get shared, so its confidential values are replaced."""
-        self.counts[finding.controller, finding.status] += 1
+        self.counts[deviation.controller, deviation.status] += 1
         hidden = Placeholders()
         differences = [
             Difference(path, _conceal(path, logged, hidden), _conceal(path, reference, hidden))
-            for path, logged, reference in finding.differences
+            for path, logged, reference in deviation.differences
         ]
-        self.findings.append(finding._replace(differences=tuple(differences)))
+        self.deviations.append(deviation._replace(differences=tuple(differences)))
 
-    def add(self, other: Account) -> None:
+    def add(self, other: WriteAccount) -> None:
         """Add the account of other writes."""
         self.counts += other.counts
-        self.findings += other.findings
+        self.deviations += other.deviations
         self.syncs += other.syncs
 
 

@@ -15,7 +15,7 @@ from math import ceil, inf
 from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status, WriteAccount
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
@@ -53,10 +53,10 @@ def explain_writes(
     subjects: Sequence[Subject] = SUBJECTS,
     jobs: int = 1,
     check: Callable[[], None] = lambda: None,
-) -> Account:
+) -> WriteAccount:
     """Account for the writes among the calls of all clients, which are in the order of their ends. `check` may raise to stop."""
-    account = Account()
-    missing: dict[tuple[int, str], Finding] = {}
+    account = WriteAccount()
+    missing: dict[tuple[int, str], Deviation] = {}
     summary = None
     for segment in _split(calls, settings):
         try:
@@ -70,27 +70,27 @@ def explain_writes(
             account.invalid |= screen.problems
             part, omissions = _explain_segment(segment, store, subjects, jobs, check)
         account.add(part)
-        missing |= {(finding.place, finding.reference): finding for finding in omissions}
+        missing |= {(deviation.place, deviation.reference): deviation for deviation in omissions}
         if segment.until < inf:
             summary = store.summarize(segment.repeated)
-    for finding in missing.values():
-        account.note(finding)
-    account.findings.sort(key=attrgetter("place"))
+    for deviation in missing.values():
+        account.note(deviation)
+    account.deviations.sort(key=attrgetter("place"))
     return account
 
 
 def _explain_segment(
     segment: _Segment, store: Store, subjects: Sequence[Subject], jobs: int, check: Callable[[], None]
-) -> tuple[Account, list[Finding]]:
+) -> tuple[WriteAccount, list[Deviation]]:
     """Return the account of a segment's writes, and apart from it the missing ones, which the next segment may repeat."""
-    account = Account()
+    account = WriteAccount()
     writes = _assign(segment, store, subjects, account)
     tasks = _pack(writes)
     work = partial(_explain_task, segment, store, tasks, check)
     with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
         for _, part in results:
             account.add(part)
-    omissions: list[Finding] = []
+    omissions: list[Deviation] = []
     for subject, own in writes:
         check()
         omissions += find_omissions(subject, store, own, segment.since, min(segment.until, store.calls[-1].ended))
@@ -118,7 +118,7 @@ def _split(calls: Iterable[Call], settings: Settings) -> Iterator[_Segment]:
         yield _Segment(taken, settings, since, inf, inf)
 
 
-def _assign(segment: _Segment, store: Store, subjects: Sequence[Subject], account: Account) -> Task:
+def _assign(segment: _Segment, store: Store, subjects: Sequence[Subject], account: WriteAccount) -> Task:
     """Return each controller with its writes, and count the writes that are exempt."""
     custom = store.settings.custom
     by_sender = defaultdict(list)
@@ -155,15 +155,15 @@ def _pack(writes: Task) -> list[Task]:
     return [task for task in tasks if task]
 
 
-def _explain_task(segment: _Segment, store: Store, tasks: Sequence[Task], check: Callable[[], None], number: int) -> Account:
-    account = Account()
+def _explain_task(segment: _Segment, store: Store, tasks: Sequence[Task], check: Callable[[], None], number: int) -> WriteAccount:
+    account = WriteAccount()
     budget = Budget(max(TASK_WRITES, sum(len(calls) for _, calls in tasks[number])))
     for subject, calls in tasks[number]:
-        for call, finding in Explainer(subject, store, calls, budget).explain_all(check):
+        for call, deviation in Explainer(subject, store, calls, budget).explain_all(check):
             if not segment.since < call.ended <= segment.until:
                 continue
-            if finding:
-                account.note(finding)
+            if deviation:
+                account.note(deviation)
             else:
                 account.counts[subject.name, Status.EXPLAINED] += 1
     account.syncs = budget.spent

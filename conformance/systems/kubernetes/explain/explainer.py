@@ -4,7 +4,7 @@ Logs do not say where a sync ends. So a write either starts a new sync, or conti
 again. Each write is used once. engine.py makes an `Explainer` for each controller, process and namespace.
 
 An unexplained write proves a violation only if the recording has all that the syncs read, the search has ended, the release is
-modelled, and the difference matters. Otherwise its finding says which of these fails.
+modelled, and the difference matters. Otherwise its deviation says which of these fails.
 """
 
 from __future__ import annotations
@@ -14,7 +14,8 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding, Status
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status
 from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, Budget
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
@@ -63,31 +64,32 @@ class Explainer:
                 self._positions[call][key] = len(self._queues[key])
                 self._queues[key].append(call)
 
-    def explain_all(self, check: Callable[[], None]) -> Iterator[tuple[Call, Finding | None]]:
-        """Yield each write with its finding, or with None if it is explained."""
-        findings = {}
+    def explain_all(self, check: Callable[[], None]) -> Iterator[tuple[Call, Deviation | None]]:
+        """Yield each write with its deviation, or with None if it is explained."""
+        deviations = {}
         for call in self._positions:
             if call not in self._explained:
                 check()
-                findings[call] = self._explain(call)
+                deviations[call] = self._explain(call)
         for queue in self._queues.values():
-            failed = [(call, finding) for call in queue if call not in self._explained and (finding := findings[call])]
+            failed = [(call, deviation) for call in queue if call not in self._explained and (deviation := deviations[call])]
             if not self._store.settings.is_complete and self._subject.shows_other_limits(failed, self._store):
-                findings |= {
-                    call: finding._replace(status=Status.UNDECIDED, doubt=OTHER_LIMITS)
-                    for call, finding in failed
-                    if finding.status is Status.UNEXPLAINED
+                deviations |= {
+                    call: deviation._replace(status=Status.UNDECIDED, gap=Gap(GapKind.UNSETTLED, OTHER_LIMITS))
+                    for call, deviation in failed
+                    if deviation.status is Status.UNEXPLAINED
                 }
         for call in self._positions:
-            yield call, None if call in self._explained else findings[call]
+            yield call, None if call in self._explained else deviations[call]
 
     def _find_keys(self, call: Call) -> list[Hashable]:
         return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
 
-    def _explain(self, call: Call) -> Finding | None:
+    def _explain(self, call: Call) -> Deviation | None:
         settings = self._store.settings
         if _lacks_body(call, self._subject):
-            return self._report(Status.UNDECIDED, call, Miss(), f"the logs lack the bodies of writes of {call.resource.plural}")
+            gap = Gap(GapKind.UNREAD, f"the logs lack the bodies of writes of {call.resource.plural}")
+            return self._report(Status.UNDECIDED, call, Miss(), gap)
         lack = self._find_lack(call)
         is_idle = changes_nothing(call, self._store)
         if call.stalls and self._search_stalled(call):
@@ -108,8 +110,8 @@ class Explainer:
         if not lack and self._may_follow_loss(call):
             lack = "the logs lack a write of a pod that the reference sends first; it may have reached no API server"
         if lack:
-            return self._report(Status.UNDECIDED, call, nearest, lack)
-        return self._report(Status.UNEXPLAINED, call, nearest, self._find_doubt(call, nearest, searches))
+            return self._report(Status.UNDECIDED, call, nearest, Gap(GapKind.UNREAD, lack))
+        return self._report(Status.UNEXPLAINED, call, nearest, self._find_gap(call, nearest, searches))
 
     def _search(self, turns: Iterator[_Option], free: int, *, is_decisive: bool) -> list[Search]:
         """Advance the searches for a write in turns, until one succeeds. Return those that were started."""
@@ -187,25 +189,27 @@ class Explainer:
             cache.note_lack("the logs lack the objects from before their start")
         return store.find_lack(call.began, call.key.namespace) or cache.lack
 
-    def _find_doubt(self, call: Call, nearest: Miss, searches: Sequence[Search]) -> str:
-        """Return why an unexplained write in a complete recording proves no violation, or ""."""
+    def _find_gap(self, call: Call, nearest: Miss, searches: Sequence[Search]) -> Gap | None:
+        """Return why an unexplained write in a complete recording proves no violation, or None."""
         if not call.is_accepted:
-            return f"the write was rejected with status {call.code}"
+            return Gap(GapKind.UNSETTLED, f"the write was rejected with status {call.code}")
         if not all(search.has_ended for search in searches):
-            return "the search for a cache was cut off"
+            return Gap(GapKind.LIMIT, "the search for a cache was cut off")
         if nearest.differences and not any(map(matters, nearest.differences)):
-            return "the difference may have no consequences"
+            return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
         if self._store.is_disturbed(call.began):
-            return "the control plane was disturbed, so the cache may have been older"
-        return self._subject.doubt(call)
+            return Gap(GapKind.UNSETTLED, "the control plane was disturbed, so the cache may have been older")
+        if reason := self._subject.doubt(call):
+            return Gap(GapKind.UNSETTLED, reason)
+        return None
 
-    def _report(self, status: Status, call: Call, nearest: Miss, doubt: str) -> Finding:
+    def _report(self, status: Status, call: Call, nearest: Miss, gap: Gap | None) -> Deviation:
         reference = f"{nearest.request.method} {nearest.request.path}" if nearest.request else ""
         differences = nearest.differences
         if not differences and call.method == "PUT":
             differences = compare_stored(call, self._store) or ()
-        return Finding(
-            status, self._subject.name, call.place, call.began, f"{call.method} {call.path}", reference, differences, doubt
+        return Deviation(
+            status, self._subject.name, call.place, call.began, f"{call.method} {call.path}", reference, differences, gap
         )
 
 

@@ -2,7 +2,7 @@
 
 An object is examined whenever its controller has written nothing for it for PATIENCE_S. The reference must then send the same
 write at both ends of that time, from objects that have not changed, and the last change must be one that wakes the controller.
-A finding is never a violation, since a recording cannot show that the write would not have come later.
+A deviation is never a violation, since a recording cannot show that the write would not have come later.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import pairwise
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference, Finding, Status
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Difference, Status
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body, matters
@@ -30,7 +31,7 @@ PRECONDITIONS = frozenset({"uid", "resourceVersion"})
 """An unconditional update omits these, and so does not change them."""
 
 
-def find_omissions(subject: Subject, store: Store, calls: Sequence[Call], since: float, until: float) -> Iterator[Finding]:
+def find_omissions(subject: Subject, store: Store, calls: Sequence[Call], since: float, until: float) -> Iterator[Deviation]:
     """Yield the first missing write of each object that was overdue between two times. `calls` are the controller's writes."""
     release = calls[-1].release
     if subject.watcher is None or release is None:
@@ -46,8 +47,8 @@ def find_omissions(subject: Subject, store: Store, calls: Sequence[Call], since:
                 if not since < end <= until or store.find_value(resource, name, end) is None:
                     continue
                 cache = Cache(store, release, name.namespace, start, end, subject.digests)
-                if finding := _examine(subject, subject.watcher, cache, key):
-                    yield finding
+                if deviation := _examine(subject, subject.watcher, cache, key):
+                    yield deviation
                     break
 
 
@@ -65,7 +66,7 @@ def _is_backing_off(calls: Sequence[Call], time: float) -> bool:
     return any(call.code >= 400 and call.code != 409 for call in calls[max(0, count - 5) : count])
 
 
-def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable) -> Finding | None:
+def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable) -> Deviation | None:
     """Return the write that is overdue at the end of a silence. The cache spans all of it, so it shows removed objects, too."""
     store = cache.store
     end = cache.until
@@ -85,9 +86,9 @@ def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable)
     differences = _predict_changes(subject, store, earlier, end)
     if differences is None:
         return None
-    doubt = f"it did not come within {end - last.ended:,.0f} s, but may have come later"
-    return Finding(
-        Status.MISSING, subject.name, last.call.place, last.ended, "", f"{request.method} {request.path}", differences, doubt
+    gap = Gap(GapKind.UNSETTLED, f"it did not come within {end - last.ended:,.0f} s, but may have come later")
+    return Deviation(
+        Status.MISSING, subject.name, last.call.place, last.ended, "", f"{request.method} {request.path}", differences, gap
     )
 
 

@@ -1,26 +1,26 @@
-"""Puts a finding into words, for the results of the commands that use the engine."""
+"""Puts a deviation into words, for the results of the commands that use the engine."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Sequence
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
 from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
 
 VERBS = {"POST": "creates", "PUT": "updates", "PATCH": "patches", "DELETE": "deletes"}
 LONGEST_VALUE = 120
 
 
-def describe_finding(finding: Finding) -> str:
+def describe_deviation(deviation: Deviation) -> str:
     """Return one sentence with the write, and with what the reference does instead."""
-    if not finding.request:
-        return f"{finding.controller} does not react to this change, after which the reference {_describe(finding.reference)}"
-    written = f"{finding.controller} {_describe(finding.request)}"
-    if not finding.differences:
-        return f"{written}, where the reference {_describe(finding.reference) if finding.reference else 'writes nothing'}"
-    path, logged, reference = max(finding.differences, key=matters)
-    verb = "has" if finding.reference == finding.request else "leaves it"
+    if not deviation.request:
+        return f"{deviation.controller} does not react to this change, after which the reference {_describe(deviation.reference)}"
+    written = f"{deviation.controller} {_describe(deviation.request)}"
+    if not deviation.differences:
+        return f"{written}, where the reference {_describe(deviation.reference) if deviation.reference else 'writes nothing'}"
+    path, logged, reference = max(deviation.differences, key=matters)
+    verb = "has" if deviation.reference == deviation.request else "leaves it"
     return f"{written} with {format_path(path)} {format_value(logged)}, where the reference {verb} {format_value(reference)}"
 
 

@@ -23,11 +23,11 @@ from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Account, Finding, Status
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status, WriteAccount
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
-from kubeproof.conformance.systems.kubernetes.explain.wording import describe_finding, format_path, format_value
+from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation, format_path, format_value
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, KEPT
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
@@ -47,7 +47,7 @@ USUAL_REQUEST_S = 0.005
 LISTED = 200
 """A result lists at most so many writes, the gravest first."""
 PRINTED = 3
-"""The message has at most so many writes of an unmodelled release."""
+"""The message has at most so many invalid objects, and writes of an unmodelled release."""
 ADVICE = (
     "Compare the write with that of the reference. If this controller is not Kubernetes' own, or has other feature gates, "
     "declare it with --custom-controller. If its cache may have been older, say so with --cache-lag."
@@ -70,8 +70,8 @@ def add_explanations(
         calls = (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
     account = explain_writes(calls, _build_settings(checker, lag_s, custom), jobs=jobs, check=limits.check)
     _require_known(custom, account)
-    findings = sorted(account.findings, key=lambda finding: (finding.status is Status.UNDECIDED, bool(finding.doubt)))
-    listed = [_list_write(finding, files) for finding in findings[:LISTED]]
+    deviations = sorted(account.deviations, key=lambda deviation: (deviation.status is Status.UNDECIDED, bool(deviation.gap)))
+    listed = [_list_write(deviation, files) for deviation in deviations[:LISTED]]
     result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
     for place, problem in sorted(account.invalid.items())[:PRINTED]:
         result.account.gaps.append(cite_invalid(EXPLAINED.id, place, problem, files))
@@ -83,21 +83,21 @@ def add_explanations(
         doubt = _cite_doubt(listed[0], files)
         remarks.insert(0, doubt)
         result.account.gaps.insert(0, Gap(GapKind.UNSETTLED, doubt, (EXPLAINED.id,)))
-    elif findings:
-        ((why, _),) = Counter(finding.doubt for finding in findings).most_common(1)
-        lack = f"{len(findings):,} {'write' if len(findings) == 1 else 'writes'} could not be checked: {why}"
+    elif deviations:
+        ((why, _),) = Counter(deviation.gap.reason for deviation in deviations if deviation.gap).most_common(1)
+        lack = f"{len(deviations):,} {'write' if len(deviations) == 1 else 'writes'} could not be checked: {why}"
         result.account.outside[EXPLAINED.id] = lack
     elif any(status is Status.EXPLAINED for _, status in account.counts):
         result.account.checked.append(EXPLAINED.id)
     else:
         result.account.outside[EXPLAINED.id] = f"it needs {EXPLAINED.needs}"
     # Such a write is outside the claim, but only its reader can tell a bug from a change between releases.
-    differing = [write for write in findings if write.place in unmodelled and write.differences]
+    differing = [write for write in deviations if write.place in unmodelled and write.differences]
     remarks += [_cite_doubt(_list_write(write, files), files) for write in _choose_examples(differing)]
     return result._replace(remarks=remarks)
 
 
-def _choose_examples(writes: Iterable[Finding]) -> list[Finding]:
+def _choose_examples(writes: Iterable[Deviation]) -> list[Deviation]:
     """Return a write for each of the rarest sets of differing fields. A change between releases recurs in many writes."""
     alike = defaultdict(list)
     for write in writes:
@@ -118,7 +118,7 @@ def _cite_doubt(write: UnexplainedWrite, files: Sources) -> str:
     return f"{where}: {write.what} ({write.doubt})"
 
 
-def _require_known(custom: Iterable[str], account: Account) -> None:
+def _require_known(custom: Iterable[str], account: WriteAccount) -> None:
     """Raise InvalidInput for the name of a custom controller that neither the reference nor the logs have."""
     known = {ALL, SCHEDULER, *[controller for controller, _ in account.counts]}
     known |= {name for subject in SUBJECTS for name in (subject.name, subject.sender) if name}
@@ -205,27 +205,27 @@ def _read_user(user: bytes) -> str:
     return str((_decode_body(user) or {}).get("username", ""))
 
 
-def _count_writes(account: Account) -> dict[str, WriteCounts]:
+def _count_writes(account: WriteAccount) -> dict[str, WriteCounts]:
     controllers = sorted({controller for controller, _ in account.counts})
     return {name: WriteCounts(**{status.value: account.counts[name, status] for status in Status}) for name in controllers}
 
 
-def _list_write(finding: Finding, files: Sources) -> UnexplainedWrite:
-    file, line = files.locate(finding.place)
+def _list_write(deviation: Deviation, files: Sources) -> UnexplainedWrite:
+    file, line = files.locate(deviation.place)
     return UnexplainedWrite(
-        controller=finding.controller,
-        status=finding.status.value,
+        controller=deviation.controller,
+        status=deviation.status.value,
         file=file,
         line=line,
-        time=finding.time,
-        what=describe_finding(finding),
-        request=finding.request or None,
-        reference=finding.reference or None,
+        time=deviation.time,
+        what=describe_deviation(deviation),
+        request=deviation.request or None,
+        reference=deviation.reference or None,
         differences=[
             FieldDifference(format_path(path), format_value(logged), format_value(reference))
-            for path, logged, reference in finding.differences[:KEPT]
+            for path, logged, reference in deviation.differences[:KEPT]
         ],
-        doubt=finding.doubt or None,
+        doubt=deviation.gap.reason if deviation.gap else None,
     )
 
 

@@ -14,7 +14,7 @@ from functools import partial
 from itertools import takewhile
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Finding
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
@@ -102,15 +102,15 @@ def _start_deployment(attempt: Attempt) -> Steps:
     return attempt.reconcile(deployment_controller(hasher=partial(_read_hash, attempt)))
 
 
-def _rolls_cautiously(findings: Sequence[tuple[Call, Finding]], store: Store) -> bool:
+def _rolls_cautiously(deviations: Sequence[tuple[Call, Deviation]], store: Store) -> bool:
     """Whether a Deployment records a smaller surge in a ReplicaSet, or repeatedly takes smaller steps than it may."""
     smaller_steps = 0
-    for call, finding in findings:
-        if call.resource != REPLICA_SETS or finding.reference != finding.request:
+    for call, deviation in deviations:
+        if call.resource != REPLICA_SETS or deviation.reference != deviation.request:
             continue
         stored = store.find_value(REPLICA_SETS, call.key, call.began)
         before = stored["spec"]["replicas"] if stored else 0
-        for path, logged, wanted in finding.differences:
+        for path, logged, wanted in deviation.differences:
             if path[-1] == MAXIMUM and _are_counts(logged, wanted) and int(logged) < int(wanted):
                 return True
             if (

@@ -57,7 +57,7 @@ class Log:
         self.add("kube-scheduler", "DELETE", PODS, Key("n", name), "", {})
 
     def explain(self):
-        return explain_writes(self.calls, Settings(is_complete=True)).findings
+        return explain_writes(self.calls, Settings(is_complete=True)).deviations
 
 
 def generate(seed):
@@ -113,8 +113,8 @@ def test_a_scheduler_must_not_reset_the_status_of_its_victim():
     log.add_pod("victim", 1, nodeName="a")
     log.add_pod("urgent", 1, priority=1)
     log.evict("victim", phase="Pending")
-    [finding] = log.explain()
-    assert (finding.differences, finding.doubt) == ((Difference(("status", "phase"), "Pending", "Running"),), "")
+    [deviation] = log.explain()
+    assert (deviation.differences, deviation.gap) == ((Difference(("status", "phase"), "Pending", "Running"),), None)
 
 
 @pytest.mark.parametrize("allowed", range(4))
@@ -139,7 +139,7 @@ def test_a_rejection_from_a_stale_cache_must_be_made_up_for():
     assert log.explain() == []
     log.now += 100
     log.add_node("b", 1)
-    assert [finding.status for finding in log.explain()] == [Status.MISSING]
+    assert [deviation.status for deviation in log.explain()] == [Status.MISSING]
 
 
 def test_a_pod_takes_room_before_its_binding_arrives():
@@ -148,7 +148,7 @@ def test_a_pod_takes_room_before_its_binding_arrives():
     log.add_pod("first", 1)
     log.add_pod("second", 1)
     log.report("second", UNSCHEDULABLE)
-    assert [finding.status for finding in log.explain()] == [Status.UNEXPLAINED]
+    assert [deviation.status for deviation in log.explain()] == [Status.UNEXPLAINED]
     log.bind("first", "a")
     assert log.explain() == []
 
@@ -161,7 +161,7 @@ def test_the_bindings_of_spread_pods_may_overtake_each_other():
     for name in ("first", "second"):
         log.add_pod(name, 1, topologySpreadConstraints=[SPREAD])
     log.bind("second", "a")
-    assert [finding.doubt for finding in log.explain()] == [""]
+    assert [deviation.gap for deviation in log.explain()] == [None]
     log.bind("first", "b")
     assert log.explain() == []
 
@@ -174,7 +174,7 @@ def test_only_a_gap_about_its_own_node_excuses_a_binding(uncertain, status):
     log.add("", "PATCH", NODES, Key("", uncertain), "status", None)
     log.add_pod("large", 2)
     log.bind("large", "a")
-    assert [finding.status for finding in log.explain()] == [status]
+    assert [deviation.status for deviation in log.explain()] == [status]
 
 
 def test_another_profile_may_have_other_plugins():
@@ -184,7 +184,7 @@ def test_another_profile_may_have_other_plugins():
     log.now += 600
     log.add_pod("large", 2, schedulerName="overcommitting")
     log.bind("large", "a")
-    assert [finding.status for finding in log.explain()] == [Status.UNDECIDED]
+    assert [deviation.status for deviation in log.explain()] == [Status.UNDECIDED]
 
 
 @pytest.mark.parametrize(
@@ -201,4 +201,4 @@ def test_a_binding_is_missing_once_the_queue_must_have_tried_the_pod(was_rejecte
     log.add_pod("small", 1)
     log.bind("small", "a")
     expected = [(Status.MISSING, "POST /api/v1/namespaces/n/pods/large/binding")] if is_missing else []
-    assert [(finding.status, finding.reference) for finding in log.explain()] == expected
+    assert [(deviation.status, deviation.reference) for deviation in log.explain()] == expected

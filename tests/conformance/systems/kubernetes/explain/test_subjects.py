@@ -68,7 +68,7 @@ def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
     calls = record_script(SCRIPTS[controller].split()[0])
     account = explain(controller, calls)
     assert account.counts[controller, Status.EXPLAINED]
-    assert account.findings == []
+    assert account.deviations == []
     senders = {subject.sender or controller for subject in SUBJECTS if subject.name == controller}
     kinds = {
         (call.method, call.resource, call.subresource): call for call in calls if call.sender in senders and call.is_accepted
@@ -79,7 +79,7 @@ def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
         body = deepcopy(call.body)
         body.setdefault("status" if call.subresource == "status" else "spec", {})["planted"] = 1
         changed = [replace(call, body=body) if other is call else other for other in calls]
-        assert call.place in [finding.place for finding in explain(controller, changed).findings], call.path
+        assert call.place in [deviation.place for deviation in explain(controller, changed).deviations], call.path
 
 
 @pytest.mark.long
@@ -115,7 +115,7 @@ def test_a_namespace_is_finalized_without_rewording_its_conditions():
             call.sender = ""
             call.response["status"]["conditions"][0]["message"] = "All resources successfully discovered"
     assert any(call.subresource == "finalize" for call in calls)
-    assert explain("namespace-controller", calls).findings == []
+    assert explain("namespace-controller", calls).deviations == []
 
 
 def test_a_repeated_deletion_of_a_collection_makes_no_version():
@@ -141,7 +141,7 @@ def test_all_scripts_of_a_controller_are_explained(controller, release):
     for script in SCRIPTS[controller].split():
         account = explain(controller, record_script(script, release))
         assert account.counts[controller, Status.EXPLAINED], script
-        assert account.findings == [], script
+        assert account.deviations == [], script
 
 
 @pytest.mark.parametrize("is_reversed", [False, True])
@@ -175,4 +175,4 @@ def test_any_surplus_slice_may_be_reused(is_reversed):
     calls = record_calls(Script((), setup, actions, controllers))
     for controller in controllers:
         assert [call.method for call in calls if call.sender == controller.name] == ["POST", "POST", "PUT", "DELETE"]
-        assert explain(controller.name, calls).findings == []
+        assert explain(controller.name, calls).deviations == []
