@@ -165,7 +165,7 @@ class Oracles(NamedTuple):
         found, _ = self.check_state((), fault.step, state, None, run.authored)
         if not found or run.restarted is None:
             return [], []
-        wrong = [difference for finding in found for difference in finding.evidence]
+        wrong = [difference for finding in found for difference in list_differences(finding)]
         lasting = {difference[:2] for difference in self.reference.expected[fault.step].find_differences(run.restarted)}
         findings = []
         if repaired := [difference for difference in wrong if difference[:2] not in lasting]:
