@@ -6,11 +6,11 @@ A scene has writes, faults and errors as data. It has no sentences, and nothing 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from kubeproof.conformance.conform.components import find_version
-from kubeproof.conformance.conform.specifications.views import Views, get_kind
+from kubeproof.conformance.conform.specifications.views import Views
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
@@ -52,19 +52,6 @@ class Scene:
         self.has_race = not all(earlier.rests for earlier in operator.steps[: max(step - 1, 0)][self.first_step - 1 :])
         """Whether a step has followed another without a rest since then. That races with the component as `next-step` does."""
         self.release = identify_release(operator, record)
-
-    def get(self, key: Key) -> Object | None:
-        """Return an object as it is at the end of the step, or as it was when it was removed."""
-        for write in reversed(self.recorded):
-            if write.key == key:
-                return write.new or write.old
-        return self.objects.get(get_kind(key), key.name, key.namespace)
-
-    def iter_own_writes(self, key: Key) -> Iterator[tuple[int, RecordedWrite]]:
-        """Yield the component's writes of an object in this step, each after its position."""
-        for position, write in enumerate(self.recorded):
-            if write.replica and write.key == key and write.step == self.step:
-                yield position, write
 
     def list_positions(self, value: Object, change: str | None = None) -> list[int]:
         """Return the positions of all writes of an object, or of those that make one kind of change."""
