@@ -4,6 +4,7 @@ import pickle
 import shutil
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given, seed, settings
@@ -39,15 +40,19 @@ def collect_excuses(test, excuses):
     return {finding.excuse and finding.excuse.id for finding in check_record(*test, excuses)}
 
 
-def decide_campaign(name, recording, forbidden=frozenset()):
-    """Return the decision about a campaign of one plan, each run of which is a recording."""
-    plan = make_plan(name)
+def make_runner(subject, recording):
+    """Return a runner each of whose runs is a recording."""
     test = recording.replay()
-    run = Run(plan, *test, check_record(*test), ())
+    findings = check_record(*test)
+    return SimpleNamespace(subject=subject, supports=lambda _: True, run=lambda plan, _: Run(plan, *test, findings, ()))
+
+
+def decide_campaign(plan, recording, forbidden=frozenset(), baseline=None):
+    """Return the decision about a campaign of one test."""
     subject = ComponentUnderTest(find_component(plan), (REFERENCE,), forbidden=forbidden)
+    investigate = Investigator(make_runner(subject, recording), baseline and make_runner(subject, baseline), 1)
     campaign = GeneratedCampaign(subject, Generation(1), Options(), Limits())
-    campaign.runner.run = lambda *_: run
-    campaign.add_trial(Investigator(campaign.runner, None, 1)(plan))
+    campaign.add_trial(investigate(plan))
     return decide(account_for_campaign(campaign))
 
 
@@ -87,10 +92,25 @@ def test_a_bug_is_known_only_until_its_fix(name):
 def test_a_known_bug_fails_a_campaign_only_if_it_is_forbidden():
     name = "repelling_pod_leaves"
     [violated] = BUGS[name].properties
-    tolerant = decide_campaign(name, Recording.load(name))
+    tolerant = decide_campaign(make_plan(name), Recording.load(name))
     assert tolerant.verdict is Verdict.HOLDS
     assert violated not in tolerant.properties
-    assert decide_campaign(name, Recording.load(name), {violated}).properties[violated] is Verdict.VIOLATED
+    assert decide_campaign(make_plan(name), Recording.load(name), {violated}).properties[violated] is Verdict.VIOLATED
+
+
+def test_a_bug_of_the_baseline_hides_no_later_violation():
+    name = "repelling_pod_leaves"
+    baseline, fork = (Recording.load(name).add_step().write("pods default/web", None).add_step() for _ in range(2))
+    baseline.minor = fork.minor = BUGS[name].releases.fixed_in[1]
+    assert decide_campaign(make_plan(name), fork, baseline=baseline).verdict is Verdict.HOLDS
+    fork.copy("pods default/web", "other")
+    assert decide_campaign(make_plan(name), fork, baseline=baseline).verdict is Verdict.VIOLATED
+
+
+def test_a_campaign_whose_faults_are_all_missed_is_unknown():
+    name = "repelling_pod_leaves"
+    plan = make_plan(name)._replace(faults=(Fault("down", 9),))
+    assert decide_campaign(plan, Recording.load(name)).verdict is Verdict.UNKNOWN
 
 
 @pytest.mark.parametrize("examples", [pytest.param(40, marks=pytest.mark.long), pytest.param(1000, marks=pytest.mark.slow)])
@@ -108,7 +128,7 @@ def test_a_known_bug_hides_no_later_violation(examples):
         ADDITIONS[name](recording)
         for _ in range(steps_after):
             recording.add_step()
-        assert decide_campaign(name, recording).verdict is Verdict.VIOLATED
+        assert decide_campaign(make_plan(name), recording).verdict is Verdict.VIOLATED
         assert {finding.property for finding in check_record(*recording.replay()) if not finding.excuse} & {
             *BUGS[name].properties
         }
