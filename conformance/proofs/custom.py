@@ -31,7 +31,6 @@ from kubeproof.conformance.proofs.work import (
     Control,
     ProofOptions,
     list_controls,
-    make_gap,
 )
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
@@ -41,6 +40,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.executor import Executor, InProcess
+from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses, ReadersDisagree
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.fair_runs import search_lasso

@@ -17,16 +17,15 @@ from kubeproof.conformance.proofs.work import (
     LoadedSpecifications,
     ProofOptions,
     load_specification,
-    make_gap,
     run_resumably,
 )
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.workers.executor import WorkerLost
+from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.specification import Specification
@@ -56,7 +55,7 @@ def check_mutants(specs: Mapping[str, Specification], how: ProofOptions, limits:
         for outcome in run_resumably(Breaker(specs, how.hints), tasks, lambda each: each.change, ChangeOutcome, how, limits):
             found[outcome.change] = outcome
             how.progress(len(found), len(tasks))
-    except (LimitReached, WorkerLost) as reason:
+    except INTERRUPTIONS as reason:
         missing = make_gap(reason)
     if how.update_hints:
         for spec in specs.values():

@@ -18,10 +18,11 @@ from kubeproof.conformance.proofs.chain import find_link
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unfinished import Unfinished, hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
+from kubeproof.conformance.workers.executor import Executor, InProcess
+from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models import catalogue
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.hints import Hints
@@ -101,11 +102,6 @@ def load_specification(name: str) -> Specification:
     return catalogue.load(name)
 
 
-def make_gap(reason: LimitReached | WorkerLost) -> Gap:
-    """Return the gap of the tasks that were not finished."""
-    return Gap(GapKind.LIMIT if isinstance(reason, LimitReached) else GapKind.FAILED_WORK, str(reason))
-
-
 def run_proof_tasks(
     specs: Mapping[str, Specification], tasks: Sequence[Task | Control], how: ProofOptions, limits: Limits
 ) -> tuple[list[Outcome | ControlOutcome], Gap]:
@@ -124,7 +120,7 @@ def run_proof_tasks(
         for outcome in run_resumably(work, tasks, task_of, Outcome | ControlOutcome, how, limits):
             done.append(outcome)
             how.progress(len(done), len(tasks))
-    except (LimitReached, WorkerLost) as reason:
+    except INTERRUPTIONS as reason:
         return done, make_gap(reason)
     return done, NO_OUTCOME
 
