@@ -68,7 +68,8 @@ def build_cache(scene: Scene, end: int, lacking: Collection[int]) -> Objects:
 
 def build_history(objects: Objects, kinds: Collection[str]) -> History:
     """Return a history in which no cache has anything but these objects."""
-    history = History()
+    # A record has no clock, so each ready pod counts as available.
+    history = History(now=inf)
     for kind in kinds:
         for value in objects.all(kind):
             history.add(Write("", kind, None, value))
@@ -95,8 +96,6 @@ def allows(property_: str, write: Write, objects: Objects) -> bool:
         node = objects.get("nodes", node_of(write.value), "")
         return bool(node and FILTERS[rule](write.value, node, SchedulerCache(objects, objects)))
     history = build_history(objects, list_read_kinds(property_))
-    # A record has no clock, so a ready pod may or may not have waited for its minReadySeconds.
-    history.skew_s = inf
     history.add(write)
     return bool(rule.holds(write, history))
 

@@ -85,6 +85,10 @@ def bind_daemons_immediately(recording):
         creation.new["spec"]["nodeName"] = get_target_node(creation.new)
 
 
+def delay_availability(recording):
+    recording.edit("daemonsets*", {"spec": {"minReadySeconds": 1}})
+
+
 def taint_the_healthy_node(recording):
     taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}
     recording.write("nodes node-1", {"spec": {"taints": [taint]}}, actor="node-controller", replica=1)
@@ -189,6 +193,7 @@ CASES = (
     Case("daemonset.creation", "one_daemon_per_node", create_more_pods),
     Case("daemonset.creation", "one_pod_on_a_node", observe_all, bind_daemons_immediately),
     Case("daemonset.deletion", "daemons_stay_available one_pod_serves", observe_all),
+    Case("daemonset.deletion", "daemons_stay_available", observe_all, delay_availability),
     Case("job.creation", "job parallelism_is_kept completions_not_exceeded pods_are_released", create_more_pods),
     Case("job.creation", "one_pod_works", observe_all),
     Case("job.count", "job successes_are_real", invent_a_success),
