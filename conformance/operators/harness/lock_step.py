@@ -348,7 +348,7 @@ class LockStep:
             self._log.note_success(_name_call(call))
         elif call.resource and (response.code, verb) != (409, "create") and not DENIAL.search(message_of(response)):
             self._log.note_failure(_name_call(call), response.code, message_of(response))
-        if response.code >= 400 and call.request.method != "GET" and self._cluster.replacement.names:
+        if response.code >= 400 and verb not in ("get", "watch") and self._cluster.replacement.names:
             self._log.errors[self._make_error(call, response)] = None
 
     def _make_error(self, call: Call, response: Response) -> ErrorResponse:

@@ -103,9 +103,9 @@ class FailedRequest(NamedTuple):
 
 
 class ErrorResponse(NamedTuple):
-    """An error that a replica has got for a write request after `position` writes, from the API server or by a fault.
+    """An error that a replica has got for a write or a list after `position` writes, from the API server or by a fault.
 
-    The `key` of a creation has no name, unless it is of a subresource. `fields` are those that validation has rejected.
+    The `key` has a name only if the path of the request has one. `fields` are those that validation has rejected.
     """
 
     step: int
@@ -239,7 +239,7 @@ class Record(NamedTuple):
     """The paths of Kubernetes' own collections that the operator has asked for, and that the cluster lacks."""
     failed_requests: tuple[FailedRequest, ...] = ()
     errors: tuple[ErrorResponse, ...] = ()
-    """If the command replaces a component, the errors that its write requests have got."""
+    """If the command replaces a component, the errors that its writes and lists have got."""
     watched_since: Mapping[str, int] = {}
     """The resources that the operator has watched, each with the first such step."""
     restarted: State | None = None

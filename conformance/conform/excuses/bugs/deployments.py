@@ -5,8 +5,10 @@ from __future__ import annotations
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses, until
 from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong, list_withheld
 from kubeproof.conformance.conform.excuses.scene import Scene
+from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.run.findings import ALL_RELEASES
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, has_ended, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, has_ended, namespace, uid
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.impl.release import Behaviour
 
@@ -19,9 +21,24 @@ from kubeproof.impl.release import Behaviour
 def ended_pod_stalls_recreation(finding: KeyedFinding, scene: Scene) -> bool:
     """A Deployment with the strategy Recreate waits for its progress deadline if an old pod has ended (kubernetes#128798)."""
     deployment = get_wrong(finding)
-    replica_sets = scene.objects.list_controlled("replicasets", uid(deployment))
-    pods = [pod for replica_set in replica_sets for pod in scene.objects.list_controlled("pods", uid(replica_set))]
+    pods = _list_pods(deployment, scene.objects)
     return finding.code == "pods" and _recreates(deployment) and bool(pods) and all(map(has_ended, pods))
+
+
+@excuses(
+    "rollouts_complete",
+    releases=until(Behaviour.TERMINATING_REPLICAS),
+    see="generated-plans.md#a-failed-list-stalls-a-recreate-rollout",
+)
+def failed_list_stalls_recreation(finding: KeyedFinding, scene: Scene) -> bool:
+    """A Deployment with the strategy Recreate stays without pods if a list of ReplicaSets fails when its last pod is removed."""
+    deployment = get_wrong(finding)
+    positions = range(scene.start, len(scene.history) + 1)
+    with_pods = [position for position in positions if _list_pods(deployment, scene.views.get_present(position))]
+    if finding.code != "pods" or not _recreates(deployment) or not with_pods:
+        return False
+    listed = Key("replicasets.apps", namespace(deployment), "")
+    return any(error.verb == "list" and error.key == listed and error.position > with_pods[-1] for error in scene.errors)
 
 
 @excuses(
@@ -60,6 +77,11 @@ def own_replica_set_is_unobserved(finding: KeyedFinding, scene: Scene) -> bool:
         if write.replica and is_sibling and get_spec_replicas(write.old) != get_spec_replicas(write.new):
             return True
     return False
+
+
+def _list_pods(deployment: Object, objects: Objects) -> list[Object]:
+    replica_sets = objects.list_controlled("replicasets", uid(deployment))
+    return [pod for replica_set in replica_sets for pod in objects.list_controlled("pods", uid(replica_set))]
 
 
 def _recreates(deployment: Object) -> bool:

@@ -151,6 +151,7 @@ bugs:
   - &break {patch Deployment web: {spec: {template: {spec: {containers: [{name: app, image: unready}]}}}}}
   - patch Deployment web: {spec: {<<: *workload, replicas: 3, strategy: {type: Recreate, rollingUpdate: null}}}
   own_replica_set_is_unobserved: [deployment, 1, {create Deployment web: {spec: {<<: *workload, strategy: {type: Recreate}}}}, *break]
+  failed_list_stalls_recreation: [deployment, 1, {create Deployment web: {spec: {<<: *workload, strategy: {type: Recreate}}}}, *break]
   first_timer_stays:
   - nodes
   - 2

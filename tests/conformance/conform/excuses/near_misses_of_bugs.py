@@ -110,6 +110,7 @@ TWINS = {
     "anti_affinity_overlooks_nodes": "pods default/web",
     "first_timer_stays": "pods default/web",
     "ended_pod_stalls_recreation": "deployments.apps default/web",
+    "failed_list_stalls_recreation": "deployments.apps default/web",
     "recreation_ignores_scaling": "deployments.apps default/web",
     "scaling_without_effect_never_ends": "deployments.apps default/web",
     "freed_name_starts_no_sync": "statefulsets.apps default/web",

@@ -24,6 +24,7 @@ FAULTS = {
     "lost_binding_frees_capacity": (Fault("lose-response", 4, Point(4, "create", "pods/binding", "*", 1)),),
     "binding_of_another_is_unknown": (Fault("pause", 4, Point(4, "create", "pods/binding", "*", 1)),),
     "namesake_is_deleted": (Fault("pause", 2, Point(2, "delete", "pods", "*", 1)),),
+    "failed_list_stalls_recreation": (Fault("fail-read", 2, Point(2, "list", "replicasets.apps", "*", 1)),),
     "own_claim_is_unobserved": (Fault("hold", 1, resource="persistentvolumeclaims", span=2),),
     "own_replica_set_is_unobserved": (Fault("hold", 1, resource="replicasets.apps", span=2),),
 }
