@@ -59,6 +59,9 @@ def model_of(name: str) -> Model:
 
 REFINING = [*(name for name in named("quick") if name not in LEFT_OUT), *(name for name in SIZES if " " in name)]
 
+STEPS_MIN = {"raft-read-alone": 10, "raft-live": 100}
+"""The least numbers of local steps in scenarios that have only a few hundred states, or fewer."""
+
 BUGS: dict[str, tuple[str | None, str | Symbol]] = {
     "raft-vote-granted-twice": ("grant_vote", "voted_for_no_other"),
     "raft-vote-for-shorter-log": ("grant_vote", "up_to_date"),
@@ -114,7 +117,7 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert found.refused == []
     members = [each for each in taken(name)[1] if isinstance(each[1], Running) and isinstance(each[3].state, Running)]
     assert found.judged >= len(members)  # and the steps that lead to where the search begins
-    assert len(members) > (10 if name == "raft-read-alone" else 500)  # A sole member gets no messages.
+    assert len(members) > STEPS_MIN.get(name, 500)
 
 
 @pytest.mark.long
