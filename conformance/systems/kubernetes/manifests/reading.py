@@ -1,6 +1,6 @@
 """Turns the files given to `kubeproof manifests` into a complete, validated set of objects to explore.
 
-Manifests rarely describe a whole cluster. `read_inputs` drives the modules of `inputs/` to fill the risks: it decodes the
+Manifests rarely describe a whole cluster. `read_inputs` drives the modules of `inputs/` to fill the gaps: it decodes the
 objects, replaces known custom resources by built-in stand-ins, adds the objects that they refer to but lack, and generates
 nodes if there are none. With `--from` it does the same for the deployed version, and compares the two (`changing`).
 
