@@ -1,7 +1,7 @@
 """The known flaws of old releases of etcd, which excuse an API server on an etcd that the test has started.
 
 That etcd is not under test. With `--store` or `--context` the store is, so nothing here applies. The flaws of kube-apiserver
-itself are in systems/kubernetes/logs/hazards.py.
+itself are in systems/kubernetes/logs/rules/hazards.py.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from kubeproof.conformance.conform.apiserver.campaign import Record
 from kubeproof.conformance.conform.apiserver.journal import WATCH
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding
 from kubeproof.conformance.run.findings import Excuse, Releases, Version, apply_excuses
-from kubeproof.conformance.systems.kubernetes.logs import hazards
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUCCEEDS
+from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 

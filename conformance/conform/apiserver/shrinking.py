@@ -14,7 +14,7 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
-from kubeproof.conformance.systems.kubernetes.logs.hazards import HAZARDS
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS
 
 LINES_MAX = 25_000
 """The search for one excerpt ends when the rules have read so many lines."""

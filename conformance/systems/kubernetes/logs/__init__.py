@@ -12,7 +12,7 @@ The way of one audit line to its verdict. Say that an update of a pod has sent r
 - history/ links it to the pod's previous version. Say that this is 11, from the log of another API server.
 - rules/ gets each new version. succession.py finds that the update has overwritten version 11, which its sender had not read,
   and reports `cas_no_lost_update` with both lines as evidence.
-- hazards.py has the known flaws of Kubernetes, none of which explains that finding.
+- rules/hazards.py has the known flaws of Kubernetes, none of which explains that finding.
 - verdicts.py adds it to the account, with the advice of advice.py. Had the previous version been 10, the property would hold.
   Had the logs no such pair of versions, it would be unchecked, and policy.py would suggest what the audit policy should log.
 

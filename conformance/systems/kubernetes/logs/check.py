@@ -59,7 +59,8 @@ def check_recordings(
 
     `cache_lag_s`, `scheduler_profiles` and `rules` are the Settings of the rules about controllers. Long audit logs are read by
     `jobs` processes, and then checked by two. The writes of `custom_controllers` are not compared with the reference.
-    `allowed_hazards` are the ids in hazards.py that excuse a finding. A limit may be raised, or be a gap after some findings.
+    `allowed_hazards` are the ids in rules/hazards.py that excuse a finding.
+    A limit may be raised, or be a gap after some findings.
     """
     settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
     checker = LogChecker([*map(_make_invariant_rule, invariants)], settings, allowed_hazards)

@@ -42,12 +42,12 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSo
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream, Streams
-from kubeproof.conformance.systems.kubernetes.logs.hazards import TOLERATED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED
 from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rule, Shared
 

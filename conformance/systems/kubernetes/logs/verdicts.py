@@ -33,7 +33,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_users
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
-from kubeproof.conformance.systems.kubernetes.logs.hazards import TOLERATED, UNFENCED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import leases
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline
@@ -41,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.policy import suggest_policy_for_controllers, suggest_policy_rules
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED, UNFENCED
 
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 WITHOUT_WATCH = "without a recorded watch, invariants are checked only for the objects that the logs have"

@@ -12,7 +12,7 @@ from kubeproof.conformance.conform.apiserver import campaign, load, races, reads
 from kubeproof.conformance.conform.apiserver.faults import FAULTS
 from kubeproof.conformance.conform.apiserver.resources import POD
 from kubeproof.conformance.conform.apiserver.writes import WRITES
-from kubeproof.conformance.systems.kubernetes.logs.hazards import HAZARDS, REMOVES_SUCCESSOR
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, REMOVES_SUCCESSOR
 from tests.commands import run
 from tests.conformance.conform.apiserver.front import Bug, run_front
 from tests.conformance.serve.server import served

@@ -21,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, 
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.logs.hazards import Handover, match_former_leader
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
@@ -45,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import Handover, match_former_leader
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids

@@ -16,8 +16,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, R
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
-from kubeproof.conformance.systems.kubernetes.logs.hazards import IGNORES_VERSION, LOSES_STATUS, StaleRemoval, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Life, Version, is_first_step_of_deletion
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import IGNORES_VERSION, LOSES_STATUS, StaleRemoval, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 KEPT = "acknowledged_write_is_kept"

@@ -27,9 +27,9 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.findings import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
-from kubeproof.conformance.systems.kubernetes.logs.hazards import PAGES_BY_NAMESPACE, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Absences
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import PAGES_BY_NAMESPACE, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 
 ID = "list_consistent"

@@ -20,14 +20,14 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, R
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Metadata
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
-from kubeproof.conformance.systems.kubernetes.logs.hazards import (
+from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
     IGNORES_FINALIZER,
     REMOVES_SUCCESSOR,
     deletes_by_name,
     list_finalizers,
     match_hazards,
 )
-from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 REQUESTED = "removal_is_requested"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.logs.hazards import RACES
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RACES
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, NO_BUGS
 from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, STREAMING, Races, check
 

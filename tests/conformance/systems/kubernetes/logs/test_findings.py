@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, ObjectName, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT, MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.logs.hazards import HAZARDS, IGNORES_VERSION
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, IGNORES_VERSION
 
 FIRST = make_finding("id", ObjectName("pods", "n/a"), "reason")
 SECOND = make_finding("id", ObjectName("pods", "n/b"), "reason")

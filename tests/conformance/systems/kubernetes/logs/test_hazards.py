@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.logs import hazards
-from kubeproof.conformance.systems.kubernetes.logs.hazards import HAZARDS, TOLERATED
+from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, TOLERATED
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
 from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, Races, check
