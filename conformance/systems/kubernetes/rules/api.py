@@ -278,9 +278,8 @@ def quotas_show_the_usage(history: History) -> Iterator[Check]:
             least = _sum_usage(resource, kind, [*filter(is_active, values)])
             most = _sum_usage(resource, kind, values)
             used = parse_amounts(at(quota, "status", "used")).get(resource, 0)
-            if not least <= used <= most:
-                yield Mismatch(f"a usage of {format_amount(most)} {resource}", format_amount(used), quota, code=resource)
-    yield True
+            expected = f"a usage of {format_amount(most)} {resource}"
+            yield expect(least <= used <= most, expected, format_amount(used), quota, code=resource)
 
 
 def _collect_addresses(service: Object | None) -> set[str]:

@@ -263,7 +263,7 @@ def intolerant_pods_are_evicted(history: History) -> Iterator[Check]:
         )
         if not is_deleted(pod) and max(0, stayed_s - history.skew_s) >= tolerated_s:
             yield Mismatch(f"its eviction from node {node} after {tolerated_s} s", f"none in {stayed_s:.0f} s", pod)
-    yield True
+    yield True if history.objects.all("pods") else None
 
 
 @on("pods", by=GRACEFUL, when=DELETES, source=f"{PODS}#pod-termination")

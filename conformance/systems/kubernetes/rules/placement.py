@@ -542,7 +542,7 @@ def pods_that_fit_are_bound(history: History) -> Iterator[Check]:
                 if fits_node(pod, node, objects):
                     yield Mismatch(f"a node such as {name(node)}", "none", pod, related=[node])
                     break
-    yield True
+    yield True if objects.all("pods") else None
 
 
 @on_preemption()
