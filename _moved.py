@@ -21,6 +21,9 @@ _FOLDERS_OF_LOGS = {
 
 MOVED = {
     **{f"{_LOGS}.{name}": f"{_LOGS}.{folder}.{name}" for folder, names in _FOLDERS_OF_LOGS.items() for name in names.split()},
+    "conformance.conform.generated.known_bugs": "conformance.conform.excuses.bugs",
+    "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",
+    "conformance.systems.kubernetes.manifests.gaps": "conformance.systems.kubernetes.manifests.risks",
     "testing": "conformance.library.testing",
     "conformance.scenarios.own_file": "conformance.explore.own_file",
     "impl.mistakes": "impl.bugs",
