@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from multiprocessing import get_context
 from pathlib import Path
 from subprocess import CompletedProcess
@@ -21,12 +21,19 @@ FORKS.set_forkserver_preload(["tests.loaded_commands"])
 
 
 def run(
-    arguments: Sequence[str], folder: Path | None = None, variables: Mapping[str, str] | None = None, stdin: str = ""
+    arguments: Sequence[str],
+    folder: Path | None = None,
+    variables: Mapping[str, str] | None = None,
+    stdin: str = "",
+    patches: Sequence[Callable[[], object]] = (),
 ) -> CompletedProcess[str]:
-    """Run `kubeproof ARGUMENTS`, in this folder and with this environment unless others are given."""
+    """Run `kubeproof ARGUMENTS`, in this folder and with this environment unless others are given.
+
+    The `patches` are called in its process first.
+    """
     with TemporaryDirectory() as place:
         Path(place, "0").write_text(stdin)
-        given = ([*arguments], str(folder or Path.cwd()), {**(os.environ if variables is None else variables)}, place)
+        given = ([*arguments], str(folder or Path.cwd()), {**(os.environ if variables is None else variables)}, place, patches)
         process = FORKS.Process(target=_run, args=given)
         process.start()
         process.join(TIMEOUT_S)
@@ -38,7 +45,9 @@ def run(
     return reject_internal_error(done)
 
 
-def _run(arguments: list[str], folder: str, variables: dict[str, str], place: str) -> None:
+def _run(
+    arguments: list[str], folder: str, variables: dict[str, str], place: str, patches: Sequence[Callable[[], object]]
+) -> None:
     """Take the place of a new process."""
     from kubeproof.conformance.cli import main
 
@@ -49,4 +58,6 @@ def _run(arguments: list[str], folder: str, variables: dict[str, str], place: st
         os.dup2(os.open(Path(place, str(descriptor)), mode), descriptor)
     sys.stdin = os.fdopen(0)  # multiprocessing has closed it
     sys.argv = ["kubeproof", *arguments]
+    for patch in patches:
+        patch()
     main()
