@@ -74,7 +74,6 @@ def _list_scenario_names() -> list[str]:
 )
 @click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
 @out_option
-@click.option("--verbose", is_flag=True, help="Also print the statistics of the search.")
 @cluster_option
 @add_engine_options
 def explore(
@@ -95,7 +94,6 @@ def explore(
     walks: int | None,
     seed: int,
     out: Path | None,
-    verbose: bool,
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -185,7 +183,7 @@ def explore(
         with import_model(name) as own:
             return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbids)
 
-    lines = partial(format_exploration, verbose=verbose)
+    lines = partial(format_exploration, verbose=report.verbose)
     return report.check_all("exploration", subjects, take_walks if walks else search, lines, executor)
 
 

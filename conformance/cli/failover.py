@@ -28,10 +28,9 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 @click.option(
     "--seeds", type=click.IntRange(0, 1000), default=3, show_default=True, metavar="N", help="Simulate each failure N times."
 )
-@click.option("--verbose", "-v", is_flag=True, help="Explain each time, not only those over their limits.")
 @click.option("--release", metavar="VERSION", help="Your version of Kubernetes, in place of the one in the files.")
 @add_engine_options
-def failover(files: tuple[str, ...], faults: int, seeds: int, verbose: bool, release: str | None, report: Report) -> int:
+def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | None, report: Report) -> int:
     """What each failure does to your control plane, and for how long.
 
     FILE describes its zones, etcd, endpoint, flags, workloads and limits; `kubeproof init --examples` writes one. Or give a dump
@@ -50,11 +49,11 @@ def failover(files: tuple[str, ...], faults: int, seeds: int, verbose: bool, rel
         check = partial(check_failover, paths, faults=faults, seeds=seeds, release=release)
         limits = Limits(report.time_limit, report.memory_limit)
         own = [job.run(limits) for job in split_job(KIND, " ".join(paths), check, format_result)]
-        results += map(report.print, own) if report.as_json else _print_cluster(own, report, verbose=verbose)
+        results += map(report.print, own) if report.as_json else _print_cluster(own, report)
     return report.end(results)
 
 
-def _print_cluster(results: Sequence[Result], report: Report, *, verbose: bool) -> list[Result]:
+def _print_cluster(results: Sequence[Result], report: Report) -> list[Result]:
     """Print the table of a cluster, and return its results as they are reported."""
     checked = [report.apply_requirements(result) for result in results if isinstance(result.details, FailoverDetails)]
     others = [result for result in results if not isinstance(result.details, FailoverDetails)]
@@ -68,7 +67,7 @@ def _print_cluster(results: Sequence[Result], report: Report, *, verbose: bool) 
         figures = f"{format_count(len(rows), 'failure')}, Kubernetes {rows[0].release}, {seconds:.2f} s"
         print(f"{format_verdict(verdict)}  {make_printable(checked[0].subject)}  ({figures})  {', '.join(names)}")
         print_table(tabulate_outages(rows))
-        print(LEGEND, "", *map(make_printable, explain_outages(rows, verbose=verbose)), sep="\n")
+        print(LEGEND, "", *map(make_printable, explain_outages(rows, verbose=report.verbose)), sep="\n")
     for result in checked:
         report.annotate(result)
     return [*checked, *map(report.print, others)]

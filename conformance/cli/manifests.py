@@ -72,7 +72,6 @@ COUNT = click.IntRange(min=1)
 @click.option("--seed", type=int, default=0, metavar="S", help="For the random walks that follow an unfinished search.")
 @click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Write a Run of each violation to DIR.")
 @click.option("--no-suggestions", is_flag=True, help="Do not search for small changes that fix each violation.")
-@click.option("--verbose", is_flag=True, help="Print every violation in full.")
 @click.option("--jobs", type=COUNT, metavar="N", help="Use N processes. Default: one for each processor.")
 @release_option
 @cluster_option
@@ -82,7 +81,6 @@ def manifests(
     eventually: Sequence[str],
     out: str | None,
     no_suggestions: bool,
-    verbose: bool,
     jobs: int | None,
     cluster: Cluster | None,
     report: Report,
@@ -124,9 +122,9 @@ def manifests(
 
     def generate_jobs() -> Iterator[Job]:
         results = collect_results(wanted.subject, explore_events, Limits(report.time_limit, report.memory_limit))
-        yield from generate_event_jobs(results, wanted.subject, verbose=verbose)
+        yield from generate_event_jobs(results, wanted.subject, verbose=report.verbose)
         if not report.as_json:
-            for line in format_closing_notes(results, verbose):
+            for line in format_closing_notes(results, report.verbose):
                 click.echo(line)
 
     return report.run_jobs(generate_jobs())

@@ -67,12 +67,14 @@ def add_report_options(command: Callable[..., int]) -> Callable[..., int]:
     @click.option("--junit", type=_result_file, metavar="FILE", help="Also write the results to FILE, as JUnit XML.")
     @click.option("--sarif", type=_result_file, metavar="FILE", help="Also write what does not hold to FILE, as SARIF.")
     @click.option("--report", "page", type=_result_file, metavar="FILE", help="Also write the results to FILE, as an HTML page.")
+    @click.option("--verbose", "-v", is_flag=True, help="Print everything: all findings, figures and unchecked properties.")
     @wraps(command)
     def reporting(
         as_json: bool,
         junit: str | None,
         sarif: str | None,
         page: str | None,
+        verbose: bool,
         time_limit: float | None = None,
         memory_limit: float | None = None,
         required: tuple[str, ...] = (),
@@ -87,7 +89,8 @@ def add_report_options(command: Callable[..., int]) -> Callable[..., int]:
                 if path is not None:
                     files.append((write, stack.enter_context(write_atomically(path, option))))
             annotator = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _skip_annotation
-            return command(report=Report(as_json, tuple(files), annotator, time_limit, memory_limit, required), **arguments)
+            report = Report(as_json, tuple(files), annotator, time_limit, memory_limit, required, verbose=verbose)
+            return command(report=report, **arguments)
 
     return reporting
 

@@ -210,6 +210,7 @@ class Report:
     """Adds to each result what only this command shows."""
     skipped: tuple[str, ...] = ()
     """The properties of the inputs that `--base` may skip. No result needs to have them."""
+    verbose: bool = False
 
     def check_all(
         self,

@@ -59,7 +59,6 @@ if TYPE_CHECKING:
 )
 @click.option("--summary", type=click.Path(dir_okay=False), metavar="FILE", help="Also write the failures to FILE, as Markdown.")
 @out_option
-@click.option("--verbose", is_flag=True, help="Print every result in full, instead of a line for each group.")
 @release_option
 @keep_steps_option
 @cluster_option
@@ -71,7 +70,6 @@ def verify(
     base: str | None,
     summary: str | None,
     out: Path | None,
-    verbose: bool,
     release: Release | None,
     keep_steps: bool,
     cluster: Cluster | None,
@@ -128,7 +126,7 @@ def verify(
 
         if line := describe_skipped():
             click.echo(line, err=True)
-        return print_groups(run_groups(20 if quick else 200, limits, cluster), report, verbose=verbose)
+        return print_groups(run_groups(20 if quick else 200, limits, cluster), report, verbose=report.verbose)
     for node in project.nodes:
         if not node.scenarios:
             click.echo(
@@ -154,9 +152,9 @@ def verify(
 
             report = replace(report, skipped=(*PROPERTIES, *WIRING, *HAZARDS, *project.invariants))
         results = _check_manifests(project, folder, opened, out, cluster, release, limits)
-        manifests = _generate_manifest_jobs(results, has_notes=verbose and not report.as_json)
+        manifests = _generate_manifest_jobs(results, has_notes=report.verbose and not report.as_json)
     explored = chain(manifests, operators, _generate_proof_jobs(project, folder))
-    work = report.run_jobs if verbose or report.as_json else partial(print_jobs, report)
+    work = report.run_jobs if report.verbose or report.as_json else partial(print_jobs, report)
     if cluster is not None:
         return work(chain(explored, _distribute_jobs(found, limits, cluster, keep_steps)), limits)
     unfinished = UnfinishedResults("verify")
