@@ -9,5 +9,5 @@ package imports both, and also checks real components, recorded traces, and user
 - `nodes` and `recorders` connect third-party Raft libraries.
 - `explore`, `refinement`, `proofs` and `histories` are engines that know no system. `run` and `workers` are the basics.
 
-ARCHITECTURE.md follows each command through these packages.
+docs/reference/packages.md follows each command through these packages.
 """

@@ -168,8 +168,8 @@ def test_folders_depend_on_each_other_one_way() -> None:
     folders = dependencies(modules.items())
     assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run"}
     assert not wrong_ways(folders)
-    folder_map = (ROOT / "ARCHITECTURE.md").read_text().partition("\nconformance/")[2].partition("\ntraces/")[0]
-    order = re.findall(r"^  (\w+)", folder_map, re.MULTILINE)
+    layers = re.findall(r"^\| (`[^|]+)", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
+    order = re.findall(r"\w+", " ".join(layers))
     arrows = {(folder.split("/")[0], each.split("/")[0]) for folder, imported in folders.items() for each in imported}
     assert [(one, other) for one, other in arrows if order.index(one) > order.index(other)] == [], "see ARCHITECTURE.md"
     for folder in SHARED_BY_KUBERNETES:

@@ -20,6 +20,7 @@ from tools.manual import (
     guarantees,
     language,
     operators,
+    packages,
     python,
     raft,
     releases,
@@ -64,6 +65,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/bugs.md": {"bugs": bugs.all_bugs},
     "reference/commands.md": {"commands": commands.sections},
     "reference/language.md": {"language": language.sections},
+    "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS},
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
     | {"guarantees": guarantees.guarantees},
     "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},

@@ -1,0 +1,27 @@
+"""Writes the tree of docs/reference/packages.md from the docstrings of the packages."""
+
+from __future__ import annotations
+
+import ast
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+FOLDERS = ("models", "impl", "conformance", "tools")
+
+
+def list_tree(folder: str) -> str:
+    """Return a nested list of the packages in a folder of the repository, each with the first paragraph of its docstring."""
+    top = ROOT / folder
+    lines = [_summarise(top), ""]
+    for package in sorted(file.parent for file in top.glob("*/**/__init__.py")):
+        indent = "    " * (len(package.relative_to(top).parts) - 1)
+        lines.append(f"{indent}- **{package.name}/** {_summarise(package)}")
+    return "\n".join(lines) + "\n"
+
+
+def _summarise(package: Path) -> str:
+    file = package / "__init__.py"
+    docstring = ast.get_docstring(ast.parse(file.read_text()))
+    if not docstring:
+        raise ValueError(f"{file}: expected a docstring")
+    return " ".join(docstring.partition("\n\n")[0].split())
