@@ -113,7 +113,7 @@ class Cache(View):
             if version.lack:
                 self.note_lack(f"the logs lack {version.lack} of {_describe(resource, key)}")
         is_unmentioned = not recent and key.name and not store.list_versions(resource, key)
-        if is_unmentioned and not (store.has_any(resource) and store.has_start(key.namespace)):
+        if is_unmentioned and not self._has_all(resource, key.namespace):
             self.note_lack(f"the logs lack {_describe(resource, key)}")
         elif is_unmentioned and (resource, key.namespace) in store.unnamed:
             self.note_lack(f"the logs lack the names of new {resource.plural}")
@@ -129,6 +129,10 @@ class Cache(View):
                 # A deletion of a collection ends only once, and has deleted its objects in the order of their keys.
                 likeliest = max(reversed(last), key=attrgetter("ended"))
                 yield from [((reader, version), version is likeliest) for version in last]
+
+    def _has_all(self, resource: Resource, namespace: str) -> bool:
+        store = self.store
+        return store.is_listed(resource, namespace, self.since) or (store.has_any(resource) and store.has_start(namespace))
 
     def _get_cached(self, resource: Resource, key: Key) -> Object | None:
         recent = self._recent.get((resource, key))
@@ -155,7 +159,8 @@ class Cache(View):
         namespace = self.namespace if index in (by_controller, by_label) else ""
         if index is by_namespace:
             namespace = str(value)
-        if not store.has_start(value if index is by_controller else namespace):
+        is_listed = store.is_listed(resource, namespace, self.since)
+        if not is_listed and not store.has_start(value if index is by_controller else namespace):
             self.note_lack(f"the logs lack the {resource.plural} from before their start")
         elif resource in ESSENTIAL and not store.has_any(resource):
             self.note_lack(f"the logs lack all {resource.plural}")

@@ -79,6 +79,8 @@ class Settings(NamedTuple):
     """The controllers that users have replaced with their own. Their writes are not compared with the reference."""
     common_time: tuple[float, float] = (-inf, inf)
     """The period that the logs of all API servers cover."""
+    listed: Mapping[tuple[Resource, str], float] = {}
+    """By collection and namespace, or "" for all, the time from which a snapshot and the calls together have every object."""
 
 
 def read_revision(value: Any, part: str = "metadata") -> int:

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Se
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
 from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
 from kubeproof.conformance.systems.kubernetes.explain.screening import Screen
-from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.store import Store, Summary
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
@@ -53,11 +53,15 @@ def explain_writes(
     subjects: Sequence[Subject] = SUBJECTS,
     jobs: int = 1,
     check: Callable[[], None] = lambda: None,
+    start: Summary | None = None,
 ) -> WriteAccount:
-    """Account for the writes among the calls of all clients, which are in the order of their ends. `check` may raise to stop."""
+    """Account for the writes among the calls of all clients, which are in the order of their ends.
+
+    `check` may raise to stop. `start` has the objects from before the calls, as far as a snapshot tells them.
+    """
     account = WriteAccount()
     missing: dict[tuple[int, str], Deviation] = {}
-    summary = None
+    summary = start
     for segment in _split(calls, settings):
         try:
             store = Store(segment.calls, segment.settings, summary)

@@ -179,6 +179,10 @@ class Store:
         """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""
         return scope in self.created or "kube-system" in self.created or self.settings.is_complete
 
+    def is_listed(self, resource: Resource, namespace: str, since: float) -> bool:
+        """Whether a snapshot rules out unknown objects in a namespace, or with "" in all, from a time on."""
+        return any(self.settings.listed.get((resource, scope), inf) < since for scope in (namespace, ""))
+
     def list_keys(self, resource: Resource, namespace: str | None = None) -> Iterable[Key]:
         """Return the keys of the objects that a collection has ever had, in one namespace or in all."""
         spaces = self._objects.get(resource, {})
@@ -236,12 +240,13 @@ class Store:
         for key in sorted(self.list_keys(resource)):
             values: set[Hashable] = set()
             unknown = {(UNKNOWN, key.namespace), (UNKNOWN, "")}
+            has_all = self.has_start("") or self.is_listed(resource, key.namespace, inf)
             for version in self.list_versions(resource, key):
                 if version.value:
                     values.update(index(version.value))
                 elif version.lack and version.call.body and version.call.method == "POST" and not version.call.subresource:
                     values.update(index(make_stand_in(version.call)))
-                elif version.lack and (_is_creation(version.call) or self.has_start("")):
+                elif version.lack and (_is_creation(version.call) or has_all):
                     values |= unknown
             for value in values:
                 built[value].append(key)
