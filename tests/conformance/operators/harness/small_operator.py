@@ -84,7 +84,11 @@ def call(method, path, body=None):
 def inform(path):
     query = "?resourceVersion=0" if "any-version" in OPTIONS else ""
     while True:
-        found = call("GET", path + query)[1]
+        try:
+            found = call("GET", path + query)[1]
+        except ConnectionError:
+            time.sleep(0.1)
+            continue
         caches[path], query = {each["metadata"]["name"]: each for each in found["items"]}, ""
         changed.set()
         for line in send("GET", f"{path}?watch=1&resourceVersion={found['metadata']['resourceVersion']}"):
