@@ -1,0 +1,62 @@
+"""The processor time of each engine, as a ratio to another installation: `against_baseline.py PYTHON [NAME...]`.
+
+Both run a command at the same time, so that a machine whose speed varies affects them equally. A figure is the median of the
+rounds after the first, which compiles and fills caches. Wanted: no ratio over 1.05.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+import sys
+from collections.abc import Collection
+from pathlib import Path
+from statistics import median
+from subprocess import DEVNULL, Popen
+from tempfile import TemporaryDirectory
+
+ROOT = Path(__file__).parents[1]
+ROUNDS = 3
+COMMANDS = {
+    "audit log": "check {root}/tests/conformance/systems/kubernetes/explain/released/1.34.log.gz --jobs 1",
+    "manifests": "manifests {root}/conformance/cli/examples/chart.yaml --nodes 3 --jobs 1",
+    "failover": "failover {root}/conformance/cli/examples/cluster.yaml --seeds 0",
+    "exploration": "explore failover",
+    "proof": "prove election --jobs 1",
+    "raft": "simulate raft --seed 1 --events 50000",
+    "cluster": "simulate cluster --seed 1 --nodes 3",
+    "conform": "conform controller-manager replicaset --only ^freeze.2 --jobs 2",
+}
+
+
+def measure_ratio(baseline: str, command: str) -> float:
+    """Run a command with both installations. Exits unless they reach the same verdict."""
+    arguments = [word.format(root=ROOT) for word in shlex.split(command)]
+    seconds = []
+    with TemporaryDirectory() as folder:
+        processes = [
+            Popen([python, "-m", "kubeproof", *arguments], cwd=folder, env=os.environ | {"TMPDIR": folder}, stdout=DEVNULL)
+            for python in (sys.executable, baseline)
+        ]
+        for process in processes:
+            _, status, usage = os.wait4(process.pid, 0)
+            process.returncode = os.waitstatus_to_exitcode(status)
+            seconds.append(usage.ru_utime + usage.ru_stime)
+    codes = [process.returncode for process in processes]
+    if codes not in ([0, 0], [1, 1]):
+        sys.exit(f"{command}: expected the same verdict, got the exit codes {codes}")
+    return seconds[0] / seconds[1]
+
+
+def main(baseline: str, chosen: Collection[str]) -> None:
+    """Print the ratios of the chosen commands, or of all."""
+    for name in chosen or COMMANDS:
+        _, *ratios = (measure_ratio(baseline, COMMANDS[name]) for _ in range(1 + ROUNDS))
+        print(f"{name}: {median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})", flush=True)
+
+
+if __name__ == "__main__":
+    if sys.argv[1:]:
+        main(os.path.abspath(sys.argv[1]), sys.argv[2:])
+    else:
+        print("skipped: name the Python of another installation")
