@@ -175,9 +175,10 @@ def _is_due(stream: Stream, version: Version) -> bool:
     if life.resource != stream.resource:
         return False
     if not stream.is_sorted:  # It has delivered only its first objects, whose revision is unknown.
-        # The awaited version must come even so: as one of these, or as a change.
+        # The awaited version must come even so, if it matches: as one of these, or as a change.
+        matches = version.exists and (stream.shows_all or is_selected(stream, version))
         is_awaited = stream.is_awaited and stream.overdue is not None and stream.overdue.at == version.at
-        if not (is_awaited and stream.is_initial and version.exists):
+        if not (is_awaited and stream.is_initial and matches):
             return (life.resource, life.name) in stream.objects
     if stream.shows_all:
         return stream.namespace in ("", life.name.partition("/")[0])

@@ -50,9 +50,12 @@ class Races(Alone):
         for _ in range(steps):
             self.random.choice([self.write] * 4 + [self.read, self.start_watch])()
         self.send("create", "last", {"metadata": {"name": "last"}})
+        self.close_watches()
+        return self
+
+    def close_watches(self):
         for stream in [*self._watches]:
             self._close(stream)
-        return self
 
     def write(self, name=None):
         choose = self.random.choice

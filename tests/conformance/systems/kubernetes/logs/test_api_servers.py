@@ -30,6 +30,15 @@ def test_a_correct_server_holds_with_comparisons_for_each_guarantee():
     assert unchecked == ["generation_counts_changes", "requests_succeed", "no_unsafe_progress_request"]
 
 
+def test_a_new_watch_is_not_told_of_an_object_that_has_left_its_selection():
+    test = with_object()
+    test.send("create", "b", {"metadata": {"name": "b", "labels": {"first": "x"}}})
+    test.send("patch", "a", {"metadata": {"labels": {"first": "y"}}})
+    test.watch({"labelSelector": "first=x"})
+    test.close_watches()
+    assert list_violated(test.lines) == set()
+
+
 @pytest.mark.parametrize("seeds", [pytest.param(12, marks=pytest.mark.long), pytest.param(500, marks=pytest.mark.slow)])
 def test_the_hazards_are_those_that_the_store_has_seen(seeds):
     seen = set()
