@@ -10,7 +10,6 @@ from kubeproof.conformance.proofs import mutants, prove
 from kubeproof.conformance.proofs.describe import describe_specification
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.models import catalogue
 from kubeproof.models.logic import ENABLED, FALSE, TRUE, Action, LanguageError, Liveness, Real, Specification, exists, those
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.specification import Script
@@ -21,10 +20,10 @@ ONE = {"job": 1, "worker": 1}
 
 
 @pytest.fixture
-def results(monkeypatch):
+def results():
     def prove_all(spec, wanted=None):
-        monkeypatch.setattr(catalogue, "load", lambda _: spec)
-        return {each.subject.split()[1]: each for each in prove.prove([spec.name], wanted, ProofOptions(), Limits())}
+        proofs = prove.prove_loaded({spec.name: spec}, wanted, ProofOptions(), Limits())
+        return {each.subject.split()[1]: each for each in proofs}
 
     return prove_all
 

@@ -55,7 +55,8 @@ def test_what_ships_happens_again(path: Path) -> None:
     result = replay(str(path), Limits())
     assert (result.verdict, result.kind, result.property, result.message) == (Verdict.HOLDS, "replay", None, "")
     events = len(path.read_bytes().splitlines()) - 1
-    assert result.details == {"events": events, "line": None, "steps": None, "evidence": []}
+    verdicts = {"properties": {"replay": "holds"}, "not_judged": {}}
+    assert result.details == {"events": events, "line": None, "steps": None, "evidence": []} | verdicts
 
 
 @pytest.mark.parametrize("seed", range(1, 9))
