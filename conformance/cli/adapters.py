@@ -10,8 +10,10 @@ from collections.abc import Callable
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 
-@click.command()
+
+@click.command(cls=Command, manual="exploring-nodes.md")
 @click.argument("names", metavar="[NAME]...", nargs=-1)
 def adapters(names: tuple[str, ...]) -> int:
     """Install third-party implementations of Raft.

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_completer
-from kubeproof.conformance.cli.options import add_limit_options, cluster_option
+from kubeproof.conformance.cli.options import add_common_options, cluster_option, jobs_option, print_listing
 from kubeproof.conformance.cli.output import Report, format_row
-from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.results import INDENT, format_result, format_verdict, make_printable
 from kubeproof.conformance.run.details.exploration import BugDetails
 from kubeproof.conformance.run.verdict import Result
@@ -28,12 +28,13 @@ def _list_bug_names() -> list[str]:
     return [path.stem for path in list_shipped(BUGS)]
 
 
-@click.command()
+@click.command(cls=Command, manual="reference/bugs.md")
 @click.argument("ids", metavar="ID...", nargs=-1, shell_complete=make_completer(_list_bug_names))
 @click.option("--list", "list_", is_flag=True, help="List the bugs: reference, cause, and the violated property.")
+@jobs_option
 @cluster_option
-@add_limit_options
-def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Report) -> int:
+@add_common_options
+def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster | None, report: Report) -> int:
     """Check that each documented bug is found.
 
     With the bug its property must be violated; without it all properties must hold. With ID, the counterexample is
@@ -56,7 +57,11 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
 
     scenarios = load_bugs()
     if list_:
-        print_table((id_, get_bug_reference(each), describe_cause(each), str(each.property)) for id_, each in scenarios.items())
+        listing = [
+            {"bug": id_, "reference": get_bug_reference(bug), "cause": describe_cause(bug), "property": str(bug.property)}
+            for id_, bug in scenarios.items()
+        ]
+        print_listing(listing, as_json=report.as_json)
         return 0
     shown = {id_: scenarios[bug] for id_ in ids if (bug := resolve_bug_name(id_)) in scenarios} if ids else scenarios
     rows = [
@@ -88,7 +93,7 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
                 chosen.append(id_)
             else:
                 click.echo(f"skipped: {id_}: {why}", err=True)
-    return report.check_all("bug", chosen, check_bug, format_bug, cluster or make_warm_executor(len(chosen)))
+    return report.check_all("bug", chosen, check_bug, format_bug, cluster or make_warm_executor(len(chosen), jobs))
 
 
 def _format_counterexample(details: BugDetails) -> list[str]:

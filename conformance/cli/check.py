@@ -16,7 +16,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, release_option
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.durations import Seconds
+from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -40,9 +42,7 @@ _OPTIONS = (
         "--format", "format_", type=OneOf(_list_format_names), help="The format. By default it is recognised by content."
     ),
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
-    click.option(
-        "--clock-skew", type=click.FloatRange(min=0), metavar="SECONDS", help="With --merge: how far clocks may differ."
-    ),
+    click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
     click.option(
         "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
     ),
@@ -55,9 +55,8 @@ _OPTIONS = (
     click.option(
         "--cache-lag",
         "cache_lag_s",
-        type=click.FloatRange(min=0),
-        metavar="SECONDS",
-        help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5, and 60 after a disturbance.",
+        type=Seconds(),
+        help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5s, and 1m after a disturbance.",
     ),
     click.option(
         "--scheduler-profile", "profiles", multiple=True, metavar="NAME", help="A further profile of kube-scheduler. Repeatable."
@@ -69,12 +68,7 @@ _OPTIONS = (
         metavar="NAME",
         help="Check this controller, kube-scheduler or `all` by the rules only, not against the reference. Repeatable.",
     ),
-    click.option(
-        "--jobs",
-        type=click.IntRange(min=1),
-        metavar="N",
-        help="Read audit logs with N processes. Default: one for each processor.",
-    ),
+    jobs_option,
     release_option,
     cluster_option,
     add_engine_options,
@@ -88,7 +82,7 @@ def add_check_options(command: Callable[..., int]) -> Callable[..., int]:
     return command
 
 
-@click.command()
+@click.command(cls=Command, manual="checking-traces.md")
 @add_check_options
 def check(**options: Any) -> int:
     """Check traces and logs against the specification.

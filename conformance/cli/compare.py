@@ -13,7 +13,8 @@ from typing import Any
 import click
 import msgspec
 
-from kubeproof.conformance.cli.options import add_engine_options, set_option, threads_option
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.options import add_engine_options, make_jobs_option, require_distinct_settings, set_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import INDENT, format_result, make_printable
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
@@ -24,12 +25,12 @@ CAUSES_SHOWN = 10
 TEXT_MAX = 400
 
 
-@click.command()
+@click.command(cls=Command, manual="comparing.md")
 @click.argument("scenarios", metavar="SCENARIO...", nargs=-1, required=True)
 @click.option("--node", required=True, metavar="NODE", help="The implementation to compare: a name or a command.")
 @click.option("--observable", is_flag=True, help="Compare only messages and public state, which any node has.")
 @set_option
-@threads_option
+@make_jobs_option(aliases=["--threads"])
 @click.option("--steps", type=click.IntRange(min=1), metavar="N", help="Compare N steps of random walks instead, without bounds.")
 @click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
 @add_engine_options
@@ -38,7 +39,7 @@ def compare(
     node: str,
     observable: bool,
     settings: tuple[str, ...],
-    threads: int | None,
+    jobs: int | None,
     steps: int | None,
     seed: int,
     report: Report,
@@ -59,6 +60,7 @@ def compare(
     from kubeproof.conformance.scenarios.compare import compare as compare_all
     from kubeproof.conformance.scenarios.compare import compare_at_random, compare_observable
 
+    require_distinct_settings(settings)
     if observable and steps:
         raise click.UsageError("expected no --steps with --observable: random walks compare the whole state")
 
@@ -68,7 +70,7 @@ def compare(
         with progress_line() as show:
             if observable:
                 return compare_observable(name, settings, node, limits, show)
-            return compare_all(name, settings, node, limits, threads or available_processors(), show)
+            return compare_all(name, settings, node, limits, jobs or available_processors(), show)
 
     return report.check_all("comparison", scenarios, compare_scenario, format_comparison)
 

@@ -7,6 +7,7 @@ others. The tests are in conform/.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from pathlib import Path
@@ -14,9 +15,11 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.command import Command, point_to_manual
 from kubeproof.conformance.cli.conform_apiserver import apiserver
 from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
+from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.operators.options import Options, split_command
@@ -42,12 +45,12 @@ Examples:
 """
 
 
-@click.group()
+@click.group(epilog=point_to_manual("conform.md"))
 def conform() -> None:
     """Test a real API server, controller manager, scheduler or store."""
 
 
-class _WithCommand(click.Command):
+class _WithCommand(Command):
     """A command that separates the words after `--` from the plans, which click would join."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -58,7 +61,9 @@ class _WithCommand(click.Command):
 
 
 def _add_command(name: str, example: str) -> None:
-    @conform.command(name, cls=_WithCommand, help=HELP.format(name=name, title=name.replace("-", " "), plan=example))
+    @conform.command(
+        name, cls=_WithCommand, manual="conform.md", help=HELP.format(name=name, title=name.replace("-", " "), plan=example)
+    )
     @click.argument("plans", nargs=-1, metavar="[PLAN]... [-- COMMAND...]")
     @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
     @click.option("--scripts", is_flag=True, help="Run the scripts that test the reference, by default without faults.")
@@ -104,14 +109,14 @@ def _add_command(name: str, example: str) -> None:
 
         component = COMPONENTS[name]
         if scripts and is_listing:
-            click.echo("\n".join(list_scripts(component)))
+            print_listing([{"plan": script} for script in list_scripts(component)], as_json=report.as_json)
             return 0
         if scripts:
             plans += tuple(list_scripts(component))
             if not (options.only or options.replay):
                 options = options._replace(replay=NO_FAULT)
         if is_listing:
-            _list_plans(component)
+            _list_plans(component, as_json=report.as_json)
             return 0
         require_known("--custom-controller", custom, {ALL, *(subject.name for subject in SUBJECTS)})
         subject = ComponentUnderTest(
@@ -170,10 +175,13 @@ def _check_generated(
     return report.check_all(KIND, [SUBJECT], check, format_component_result)
 
 
-def _list_plans(component: Component) -> None:
+def _list_plans(component: Component, *, as_json: bool) -> None:
     for name, path in component.find_plans().items():
         title = path.read_text(encoding="utf-8").partition("\n")[0].removeprefix("# ")
-        click.echo(f"{name}: {title}\n    {path}")
+        if as_json:
+            click.echo(json.dumps({"plan": name, "description": title, "file": str(path)}))
+        else:
+            click.echo(f"{name}: {title}\n    {path}")
 
 
 _add_command("controller-manager", "statefulset-rollout")

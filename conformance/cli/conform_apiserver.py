@@ -13,7 +13,9 @@ from pathlib import Path
 
 import click
 
-from kubeproof.conformance.cli.options import add_engine_options, create_out_folder
+from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.durations import Seconds
+from kubeproof.conformance.cli.options import add_engine_options, create_out_folder, make_list_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.report.apiserver import format_api_server_result
@@ -28,7 +30,7 @@ def _parse_commands(_context: click.Context, _parameter: click.Parameter, texts:
     for text in texts:
         name, _, command = text.partition("=")
         if not re.fullmatch(r"[\w.-]+", name) or not command.strip() or name in commands:
-            raise InvalidInput("--fault", None, f"expected NAME=COMMAND with a name of its own, got {text!r}")
+            raise InvalidInput("--custom-fault", None, f"expected NAME=COMMAND with a name of its own, got {text!r}")
         commands[name] = command
     return commands
 
@@ -40,17 +42,19 @@ def _parse_resources(_context: click.Context, _parameter: click.Parameter, names
     return names
 
 
-@click.command("apiserver")
+@click.command("apiserver", cls=Command, manual="conform-apiserver.md")
 @click.argument("command", nargs=-1, metavar="[-- COMMAND...]")
 @click.option("--servers", type=click.IntRange(1, 9), metavar="N", help="Start N servers. Default: 2.")
 @click.option("--etcd", metavar="FILE", help="The etcd to start. Default: the one on the PATH.")
 @click.option("--store", metavar="COMMAND", help="Start this instead of etcd. {address} is its HOST:PORT, and {data} a folder.")
-@click.option("--faults", metavar="LIST", help="The faults of the started servers, with commas, or `none`. Default: all.")
+@make_list_option("--faults", "The faults of the started servers, or `none`. Default: all.")
 @click.option("--context", "contexts", multiple=True, metavar="NAME", help="Test this running server instead. Repeatable.")
 @click.option("--kubeconfig", metavar="FILE", help="The file with those contexts. Default: as for kubectl.")
 @click.option(
-    "--fault",
+    "--custom-fault",
     "commands",
+    cls=Option,
+    aliases=["--fault"],
     multiple=True,
     metavar="NAME=COMMAND",
     callback=_parse_commands,
@@ -67,22 +71,23 @@ def _parse_resources(_context: click.Context, _parameter: click.Parameter, names
 @click.option("--object", "objects", multiple=True, metavar="FILE", help="A valid object of such a resource. Repeatable.")
 @click.option("--no-races", is_flag=True, help="Omit the enumeration of races.")
 @click.option(
-    "--seconds",
-    type=click.FloatRange(0, 3600),
-    default=2,
+    "--duration",
+    "seconds",
+    cls=Option,
+    aliases=["--seconds"],
+    type=Seconds(0, 3600),
+    default="2s",
     show_default=True,
-    metavar="S",
-    help="Run the clients for S seconds without a fault, and then under each fault.",
+    help="Run the clients for this time without a fault, and then under each fault.",
 )
 @click.option("--rounds", type=click.IntRange(1), default=1, show_default=True, metavar="N", help="Do that N times.")
 @click.option("--seed", type=click.IntRange(0), metavar="N", help="The seed of the clients' choices. Default: a random one.")
 @click.option(
     "--timeout",
-    type=click.FloatRange(0.1, 3600),
-    default=30,
+    type=Seconds(0.1, 3600),
+    default="30s",
     show_default=True,
-    metavar="S",
-    help="Wait S seconds for a watch event, and four times as long for the recovery from a fault.",
+    help="Wait this long for a watch event, and four times as long for the recovery from a fault.",
 )
 @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
@@ -92,7 +97,7 @@ def apiserver(
     servers: int | None,
     etcd: str | None,
     store: str | None,
-    faults: str | None,
+    faults: tuple[str, ...],
     contexts: tuple[str, ...],
     kubeconfig: str | None,
     commands: dict[str, str],
@@ -110,7 +115,8 @@ def apiserver(
     """Test API servers with concurrent clients, enumerated races and faults.
 
     COMMAND starts a server, and gets the flags of kube-apiserver that the test needs. The default is the one on the PATH. With
-    --context nothing is started: the test writes only into namespaces of its own, removes them, and injects only each --fault.
+    --context nothing is started: the test writes only into namespaces of its own, removes them, and injects only
+    custom faults.
 
     \b
     Examples:
@@ -132,7 +138,13 @@ def apiserver(
     if not all(contexts):  # An unset variable in a script must not select the current context.
         raise InvalidInput("--context", None, "expected the name of a context, got an empty one")
     if contexts:
-        of_started = {"COMMAND": command or None, "--servers": servers, "--etcd": etcd, "--store": store, "--faults": faults}
+        of_started = {
+            "COMMAND": command or None,
+            "--servers": servers,
+            "--etcd": etcd,
+            "--store": store,
+            "--faults": faults or None,
+        }
         _reject(of_started, "expected either this or --context, which starts no servers")
     else:
         _reject({"--kubeconfig": kubeconfig}, "expected --context, too: the current context is never used unasked")
@@ -167,12 +179,13 @@ def _reject(options: Mapping[str, object], problem: str) -> None:
             raise InvalidInput(option, None, problem)
 
 
-def _choose_faults(text: str | None, *, has_etcd: bool) -> list[str]:
+def _choose_faults(names: tuple[str, ...], *, has_etcd: bool) -> list[str]:
     from kubeproof.conformance.conform.apiserver.faults import FAULTS, NEW_LEADER
 
     possible = [name for name in FAULTS if has_etcd or name != NEW_LEADER]
-    if text is None or text == "all":
+    if names in ((), ("all",)):
         return possible
-    names = [] if text == "none" else [name.strip() for name in text.split(",")]
+    if names == ("none",):
+        return []
     require_known("--faults", names, possible)
-    return names
+    return [*names]

@@ -10,6 +10,8 @@ import re
 
 import click
 
+from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import add_engine_options, parse_pattern
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
@@ -28,7 +30,7 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
         raise InvalidInput("--release", None, str(error)) from None
 
 
-@click.command("store")
+@click.command("store", cls=Command, manual="conform-store.md")
 @click.option("--endpoint", metavar="URL", required=True, help="The store, such as http://127.0.0.1:2379.")
 @click.option("--cacert", metavar="FILE", help="The authority of the server's certificate.")
 @click.option("--cert", metavar="FILE", help="The client's certificate.")
@@ -42,19 +44,20 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
 @click.option("--only", metavar="REGEX", callback=parse_pattern, help="Check only the needs whose ids match.")
 @click.option(
     "--timeout",
-    type=click.FloatRange(0.1, 3600),
-    default=12,
+    type=Seconds(0.1, 3600),
+    default="12s",
     show_default=True,
-    metavar="S",
-    help="Wait S seconds for a response, an event or a notification.",
+    help="Wait this long for a response, an event or a notification.",
 )
 @click.option(
-    "--race-seconds",
-    type=click.FloatRange(0, 86400),
-    default=10,
+    "--duration",
+    "race_seconds",
+    cls=Option,
+    aliases=["--race-seconds"],
+    type=Seconds(0, 86400),
+    default="10s",
     show_default=True,
-    metavar="S",
-    help="Repeat each check of a race for S seconds.",
+    help="Repeat each check of a race for this time.",
 )
 @click.option(
     "--release",

@@ -12,7 +12,8 @@ from importlib.util import find_spec
 
 import click
 
-from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.options import json_option, print_listing
 from kubeproof.conformance.run.extras import format_install_command
 
 EXTRAS = {
@@ -31,13 +32,15 @@ PROGRAMS = {
 }
 
 
-@click.command()
-def doctor() -> int:
+@click.command(cls=Command, manual="ci.md")
+@json_option
+def doctor(as_json: bool) -> int:
     """List optional parts of kubeproof, and how to get them.
 
     Everything else works without them.
     """
-    print_table(_list_parts())
+    rows = [{"part": part, "purpose": purpose, "state": state} for part, purpose, state in _list_parts()]
+    print_listing(rows, as_json=as_json)
     return 0
 
 

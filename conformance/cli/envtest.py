@@ -12,12 +12,13 @@ from pathlib import Path
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import release_option
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.impl.release import MIXED, Release
 
 
-@click.command()
+@click.command(cls=Command, manual="control-plane.md")
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
 @release_option
 def envtest(folder: Path | None, release: Release | None) -> int:

@@ -16,16 +16,18 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.catalogue import MAPS
+from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
     keep_runs_in,
     keep_steps_option,
+    make_jobs_option,
     out_option,
     release_option,
+    require_distinct_settings,
     set_option,
-    threads_option,
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_table
@@ -44,14 +46,15 @@ def _list_scenario_names() -> list[str]:
     return [path.stem for group in GROUPS for path in list_shipped(group)]
 
 
-@click.command()
+@click.command(cls=Command, manual="exploring.md")
 @click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=make_completer(_list_scenario_names))
 @click.option("--list", "list_", is_flag=True, help="List the scenarios that ship.")
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
 @click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
 @set_option
+@click.option("--faults", cls=Option, stands_for="--set fault=NAME", multiple=True, metavar="NAME")
 @release_option
-@threads_option
+@make_jobs_option(aliases=["--threads"])
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
 @click.option(
     "--checkpoint",
@@ -82,8 +85,9 @@ def explore(
     group: str | None,
     all_: bool,
     settings: tuple[str, ...],
+    faults: tuple[str, ...],
     release: Release | None,
-    threads: int | None,
+    jobs: int | None,
     exact: bool,
     checkpoint: Path | None,
     refines: tuple[str, ...],
@@ -119,7 +123,8 @@ def explore(
     if settings:  # several may follow one --set
         settings = (*settings, *[each for each in scenarios if "=" in each])
         scenarios = tuple([each for each in scenarios if "=" not in each])
-    settings += select_release(release)
+    settings += (*select_release(release), *[f"fault={fault}" for fault in faults])
+    require_distinct_settings(settings)
     if list_:
         print_table(_tabulate_scenarios((group,) if group else GROUPS))
         return 0
@@ -160,17 +165,17 @@ def explore(
         from kubeproof.conformance.workers.processes import make_local_executor
 
         table = Table(scenarios[0], settings, How(exact=exact, forbids=forbids))
-        return explore_all(table, cluster or make_local_executor(threads or available_processors()), report)
+        return explore_all(table, cluster or make_local_executor(jobs or available_processors()), report)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.
     is_single_search = len(subjects) == 1 and not walks
     sharing = cluster if is_single_search else None
     executor = None if is_single_search else cluster
-    threads_ = threads or (1 if executor else available_processors())
+    threads = jobs or (1 if executor else available_processors())
 
     def search(name: str, limits: Limits) -> Result:
         with progress_line() as show:
-            how = How(threads_, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
+            how = How(threads, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
             how = replace(how, keeps_own_steps=keep_steps, forbids=forbids)
             if name not in models:
                 return explore_named(name, settings, limits, how)

@@ -10,7 +10,8 @@ from functools import partial
 
 import click
 
-from kubeproof.conformance.cli.options import add_engine_options
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.options import add_engine_options, add_pairs_option
 from kubeproof.conformance.cli.output import Report, split_job
 from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.outages import LEGEND, explain_outages, list_rows, tabulate_outages
@@ -22,9 +23,9 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
-@click.command()
+@click.command(cls=Command, manual="failover.md")
 @click.argument("files", nargs=-1, required=True, type=click.Path(allow_dash=True, readable=False), metavar="FILE...")
-@click.option("--faults", type=click.IntRange(1, 2), default=1, metavar="N", help="With 2, also try all pairs of failures.")
+@add_pairs_option
 @click.option(
     "--seeds", type=click.IntRange(0, 1000), default=3, show_default=True, metavar="N", help="Simulate each failure N times."
 )

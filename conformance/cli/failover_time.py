@@ -14,14 +14,16 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.cli.options import add_report_options
+from kubeproof.conformance.cli.options import add_common_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.timing import format_timing
-from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
 from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
@@ -32,16 +34,23 @@ RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
 """Whether a component releases its Lease when it exits (impl/release.py, MANAGERS_RELEASE_LEASES)."""
 
 
-@click.command()
+@click.command(cls=Command, manual="failover.md")
 @click.option("--lease", type=Duration(), default="15s", show_default=True, help="--leader-elect-lease-duration")
 @click.option("--renew", type=Duration(), default="10s", show_default=True, help="--leader-elect-renew-deadline")
 @click.option("--retry", type=Duration(), default="2s", show_default=True, help="--leader-elect-retry-period")
 @click.option("--clock-ratio", metavar="R", default="1", show_default=True, help="Rate of the fastest clock to the slowest: 1.01")
-@click.option("--releases", is_flag=True, help="The leader releases its lease when it exits, as kube-scheduler does.")
+@click.option(
+    "--step-down",
+    "releases",
+    cls=Option,
+    aliases=["--releases"],
+    is_flag=True,
+    help="The leader releases its lease when it exits, as kube-scheduler does.",
+)
 @click.option(
     "--component", type=click.Choice(list(RELEASES_LEASE)), help="Check only this one. By default both have the timing."
 )
-@add_report_options
+@add_common_options
 def failover_time(
     lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio: str, releases: bool, component: str | None, report: Report
 ) -> int:
@@ -53,7 +62,7 @@ def failover_time(
     \b
     Examples:
       kubeproof failover-time --lease 15s --renew 10s --retry 2s
-      kubeproof failover-time --lease 137 --renew 107 --retry 26 --clock-ratio 1.01
+      kubeproof failover-time --lease 137s --renew 107s --retry 26s --clock-ratio 1.01
     """
     from kubeproof.conformance.systems.election.failover_time import (
         Timing,
@@ -64,12 +73,16 @@ def failover_time(
 
     names = [component] if component else [name for name in RELEASES_LEASE if RELEASES_LEASE[name] or not releases]
 
-    def check_timing(subject: str, _limits: Limits) -> Result:
+    def check_timing(subject: str, limits: Limits) -> Result:
         try:
             timing = Timing(lease, renew, retry, releases or RELEASES_LEASE[names[0]])
         except ValueError as error:
             raise InvalidInput("timing", None, str(error)) from error
         ratio = _parse_ratio(clock_ratio)
+        try:
+            limits.check()
+        except LimitReached as limit:
+            return report_gap(subject, "timing", Gap(GapKind.LIMIT, str(limit)))
         components = {
             name: _tabulate(analyze_component(replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]), ratio))
             for name in names

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
@@ -31,7 +32,7 @@ EXAMPLES = Path(__file__).with_name("examples")
 """The inputs of the README."""
 
 
-@click.command()
+@click.command(cls=Command, manual="ci.md")
 @click.option(
     "--examples", is_flag=True, help="Only write the folder `examples`: a cluster, a chart, an operator, logs, a trace."
 )

@@ -10,11 +10,12 @@ from functools import partial
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
 
 
-@click.command()
+@click.command(cls=Command, manual="systems.md")
 @click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--rewrite", is_flag=True, help="Replace the expected output in the files by the reference's.")
 @add_engine_options

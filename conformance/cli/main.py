@@ -18,6 +18,7 @@ from typing import Any
 
 import click
 
+from kubeproof.conformance.cli.command import point_to_manual
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.report.results import COLOURED, make_printable
 from kubeproof.conformance.run.internal_errors import report_internal_error
@@ -132,6 +133,7 @@ class _Commands(click.Group):
 @click.group(
     cls=_Commands,
     commands=_ImportedOnUse(dict.fromkeys(chain(*GROUPS.values()))),
+    epilog=point_to_manual("README.md"),
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120},
 )
 @click.version_option(package_name="kubeproof")

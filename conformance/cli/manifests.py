@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubeproof.conformance.cli.options import add_engine_options, cluster_option, release_option
+from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.run.decision import report_gap
@@ -32,11 +33,13 @@ PROGRESS_PERIOD_S = 15
 COUNT = click.IntRange(min=1)
 
 
-@click.command()
+@click.command(cls=Command, manual="manifests.md")
 @click.argument("files", metavar="FILE...", nargs=-1, required=True)
 @click.option(
     "--event",
     "events",
+    cls=Option,
+    aliases=["--faults"],
     multiple=True,
     metavar="EVENT",
     help="install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover; "
@@ -72,7 +75,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--seed", type=int, default=0, metavar="S", help="For the random walks that follow an unfinished search.")
 @click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Write a Run of each violation to DIR.")
 @click.option("--no-suggestions", is_flag=True, help="Do not search for small changes that fix each violation.")
-@click.option("--jobs", type=COUNT, metavar="N", help="Use N processes. Default: one for each processor.")
+@jobs_option
 @release_option
 @cluster_option
 @add_engine_options

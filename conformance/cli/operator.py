@@ -16,7 +16,16 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.cli.options import add_engine_options, cluster_option, parse_pattern, release_option
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.durations import Seconds
+from kubeproof.conformance.cli.options import (
+    add_engine_options,
+    add_pairs_option,
+    cluster_option,
+    make_jobs_option,
+    parse_pattern,
+    release_option,
+)
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
@@ -36,25 +45,19 @@ if TYPE_CHECKING:
 def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options of a campaign, and those of every engine. The command receives Options and a Report."""
 
-    @click.option(
-        "--faults", type=click.IntRange(1, 2), default=1, metavar="N", help="With 2, also try pairs of faults, the closest first."
-    )
-    @click.option("--pairs", is_flag=True, help="The same as --faults 2.")
+    @add_pairs_option
     @click.option(
         "--patience",
-        type=float,
+        type=Seconds(),
         default=PATIENCE_S,
-        metavar="S",
-        help=f"A state has converged after S seconds without a write. Default: {PATIENCE_S:g}.",
+        help=f"A state has converged after this time without a write. Default: {PATIENCE_S:g}s.",
     )
     @click.option("--only", metavar="REGEX", callback=parse_pattern, help="Run only the tests whose names match.")
     @click.option("--replay", metavar="TEST", help="Run only the test of this name.")
     @click.option(
         "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."
     )
-    @click.option(
-        "--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: 6 to 12 for each processor."
-    )
+    @make_jobs_option("6 to 12 tests for each processor")
     @click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same command has passed.")
     @click.option(
         "--upgrade-from", metavar="OLDER", help="Also test an upgrade from this command, after each of its steps and writes."
@@ -65,7 +68,6 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @wraps(command)
     def with_options(
         faults: int,
-        pairs: bool,
         patience: float,
         only: re.Pattern[str] | None,
         replay: str | None,
@@ -77,8 +79,6 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
         cluster: Cluster | None,
         **arguments: Any,
     ) -> int:
-        if pairs:
-            faults = 2
         options = Options(faults, None, patience, only, replay, out, jobs, cluster, resume, release=release)
         if upgrade_from is not None:
             options = options._replace(upgrade_from=(*split_command(upgrade_from),) or ("",))
@@ -87,7 +87,7 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     return with_options
 
 
-@click.command()
+@click.command(cls=Command, manual="operators.md")
 @click.argument("plan")
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
 @click.option("--service-account", metavar="NAMESPACE/NAME", help="Run the operator under the RBAC rules of this account.")
@@ -125,7 +125,7 @@ def operator(
     Examples:
       kubeproof operator plan.yaml -- ./bin/manager --leader-elect
       kubeproof operator plan.yaml --stub 6379=redis-server -- ./bin/manager
-      kubeproof operator plan.yaml --faults 2 --time-limit 600 -- kopf run --all-namespaces handlers.py
+      kubeproof operator plan.yaml --pairs --time-limit 10m -- kopf run --all-namespaces handlers.py
       kubeproof operator plan.yaml --accept same_state-1a2b3c
     """
     if groups:

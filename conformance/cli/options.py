@@ -1,18 +1,18 @@
 """The click options that several commands share, so that they are spelled and behave alike everywhere.
 
-Three decorators build on each other: `add_report_options` adds `--json` and the result files, `add_limit_options` also the
-limits of time and memory, and `add_engine_options` also `--require`. Instead of all these values, the command receives one
-Report (output.py). Result files are opened before the work starts, so that an unwritable path fails early.
+`add_common_options` declares those of every command with a verdict: its output and its limits. Instead of all these values, the
+command receives one Report (output.py). Result files are opened before the work starts, so that an unwritable path fails early.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import tempfile
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import ExitStack
-from functools import wraps
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import ExitStack, suppress
+from functools import partial, wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO
 
@@ -20,17 +20,23 @@ import click
 from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.cli.annotations import annotate
+from kubeproof.conformance.cli.command import Option
 from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
+from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.impl.release import SUPPORTED, Release
+from kubeproof.impl.release import MIXED, SUPPORTED, Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
+
+MEBIBYTES = {"K": 1 / 1024, "M": 1, "G": 1024, "T": 1024**2}
+Decorator = Callable[[Callable[..., int]], Callable[..., int]]
 
 
 class OneOf(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.4
@@ -53,21 +59,39 @@ class OneOf(click.ParamType):  # type: ignore[type-arg] # generic only since cli
         return make_completer(self._names)(ctx, param, incomplete)
 
 
-_result_file = click.Path(dir_okay=False)
+class Mebibytes(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.4
+    """An amount of memory. As in Docker, 2G, 2GB and 2Gi all count in powers of 1024. A number without a unit counts MiB."""
+
+    name = "size"
+
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> float:
+        parts = re.fullmatch(r"(.*)([KMGT])I?B?", value.upper())
+        number, unit = parts.groups() if parts else (value, "M")
+        with suppress(ValueError):
+            if (size := float(number) * MEBIBYTES[unit]) >= 1:
+                return size
+        raise click.BadParameter(f"expected a size of at least 1Mi, such as 500Mi or 2Gi, got {value!r}", ctx, param)
+
+
+_common_option = partial(click.option, cls=Option, is_common=True)
+_file_option = partial(_common_option, type=click.Path(dir_okay=False), metavar="FILE")
+json_option = _common_option("--json", "as_json", is_flag=True, help="Print only JSON Lines: an object for each result or row.")
 
 
 def _skip_annotation(*_results: Result) -> None:
     """Outside of CI the results are all that is printed."""
 
 
-def add_report_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Add the options for reporting results. The command receives a Report."""
+def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
+    """Add the options of every command with a verdict. The command receives a Report."""
 
-    @click.option("--json", "as_json", is_flag=True, help="JSON Lines on stdout, one result object for each input.")
-    @click.option("--junit", type=_result_file, metavar="FILE", help="Also write the results to FILE, as JUnit XML.")
-    @click.option("--sarif", type=_result_file, metavar="FILE", help="Also write what does not hold to FILE, as SARIF.")
-    @click.option("--report", "page", type=_result_file, metavar="FILE", help="Also write the results to FILE, as an HTML page.")
-    @click.option("--verbose", "-v", is_flag=True, help="Print everything: all findings, figures and unchecked properties.")
+    @_common_option("--time-limit", type=Seconds(), help="Stop with `unknown` after this time, such as 30s or 5m.")
+    @_common_option("--memory-limit", type=Mebibytes(), help="Stop with `unknown` above this resident size, such as 2Gi.")
+    @json_option
+    @_file_option("--junit", help="Also write the results to FILE, as JUnit XML.")
+    @_file_option("--sarif", help="Also write what does not hold to FILE, as SARIF.")
+    @_file_option("--report", "page", help="Also write the results to FILE, as an HTML page.")
+    @_common_option("--verbose", "-v", is_flag=True, help="Print everything: all findings, figures and unchecked properties.")
     @wraps(command)
     def reporting(
         as_json: bool,
@@ -75,8 +99,8 @@ def add_report_options(command: Callable[..., int]) -> Callable[..., int]:
         sarif: str | None,
         page: str | None,
         verbose: bool,
-        time_limit: float | None = None,
-        memory_limit: float | None = None,
+        time_limit: float | None,
+        memory_limit: float | None,
         required: tuple[str, ...] = (),
         **arguments: Any,
     ) -> int:
@@ -102,24 +126,56 @@ def _write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
 
 
 def add_engine_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Add the options of every engine that checks properties."""
+    """Add the common options and `--require`, for a command whose results name their properties."""
     help_ = "The verdict is `unknown` unless this property was checked. Repeatable."
-    return click.option("--require", "required", multiple=True, metavar="PROPERTY", help=help_)(add_limit_options(command))
+    return _common_option("--require", "required", multiple=True, metavar="PROPERTY", help=help_)(add_common_options(command))
 
 
-def add_limit_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Add the options for limits, and those for reporting results."""
-    command = add_report_options(command)
-    for option in (
-        click.option(
-            "--memory-limit", type=click.FloatRange(min=1), metavar="MB", help="Stop with `unknown` above this resident size."
-        ),
-        click.option(
-            "--time-limit", type=click.FloatRange(min=0), metavar="S", help="Stop with `unknown` after S seconds for an input."
-        ),
-    ):
-        command = option(command)
-    return command
+def make_jobs_option(default: str = "one for each processor", aliases: Sequence[str] = ()) -> Decorator:
+    """Return `--jobs`, for a command whose work is parallel. Without it, the command receives None."""
+    help_ = f"Do N parts of the work at a time. Default: {default}."
+    return _common_option("--jobs", aliases=aliases, type=click.IntRange(1, 1024), metavar="N", help=help_)
+
+
+def make_list_option(flag: str, help_: str, aliases: Sequence[str] = ()) -> Decorator:
+    """Return an option such as `--faults`, whose names may be separated by commas or given one by one."""
+
+    def split(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> tuple[str, ...]:
+        return tuple(name.strip() for text in texts for name in text.split(",") if name.strip())
+
+    return click.option(flag, cls=Option, aliases=aliases, multiple=True, metavar="NAME,...", callback=split, help=help_)
+
+
+def add_pairs_option(command: Callable[..., int]) -> Callable[..., int]:
+    """Add `--pairs`. The command receives `faults`, their number in a test."""
+
+    @click.option("--pairs", is_flag=True, help="Also try pairs of faults.")
+    @click.option("--faults", cls=Option, stands_for="--pairs", type=click.IntRange(1, 2), metavar="2")
+    @wraps(command)
+    def count_faults(pairs: bool, faults: int | None, **arguments: Any) -> int:
+        if pairs and faults == 1:
+            raise InvalidInput("--faults", None, "expected either this or --pairs")
+        return command(faults=2 if pairs else faults or 1, **arguments)
+
+    return count_faults
+
+
+def require_distinct_settings(settings: Iterable[str]) -> None:
+    """Raise InvalidInput if two arguments of `--set` give one key different values."""
+    by_key: dict[str, str] = {}
+    for setting in settings:
+        key = setting.partition("=")[0]
+        if by_key.setdefault(key, setting) != setting:
+            raise InvalidInput("--set", None, f"{key} is given twice: expected it once, got {by_key[key]} and {setting}")
+
+
+def print_listing(rows: Iterable[Mapping[str, str]], *, as_json: bool) -> None:
+    """Print the rows of `--list` or `doctor`: as a table, or each as a JSON object."""
+    if as_json:
+        for row in rows:
+            click.echo(json.dumps(row))
+    else:
+        print_table([*row.values()] for row in rows)
 
 
 def create_out_folder(folder: Path | None) -> None:
@@ -163,9 +219,10 @@ release_option = click.option(
     metavar="VERSION",
     callback=_parse_release,
     shell_complete=make_completer(lambda: SUPPORTED),
-    help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. Default: a mix of them.",
+    help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. "
+    f"Default: a {MIXED.label.partition(':')[0]}.",
 )
-cluster_option = click.option(
+cluster_option = _common_option(
     "--ray",
     "cluster",
     metavar="ADDRESS",
@@ -184,11 +241,4 @@ set_option = click.option(
 keep_steps_option = click.option(
     "--keep-steps", is_flag=True, help="Cache the steps of custom models until a Python file in their folder changes."
 )
-threads_option = click.option(
-    "--threads",
-    "--jobs",
-    "threads",
-    type=click.IntRange(1, 1024),
-    metavar="N",
-    help="Search with N threads. Default: one for each processor.",
-)
+jobs_option = make_jobs_option()

@@ -6,15 +6,17 @@ which must violate a property. The proofs are run by proofs/.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import json
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 from msgspec import UNSET
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_completer
-from kubeproof.conformance.cli.options import add_engine_options, cluster_option
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, json_option, print_listing
 from kubeproof.conformance.cli.output import Report, format_row
 from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.report.results import INDENT, format_verdict, make_printable
@@ -36,10 +38,11 @@ def _list_specification_names() -> tuple[str, ...]:
     return NAMES
 
 
-@click.command()
+@click.command(cls=Command, manual="proofs.md")
 @click.argument("specs", metavar="SPEC...", nargs=-1, shell_complete=make_completer(_list_specification_names))
+@click.option("--list", "list_", is_flag=True, help="List the specifications that ship, or the properties of each SPEC.")
 @click.option("--property", "property_", metavar="NAME", help="Prove only this property and its dependencies.")
-@click.option("--jobs", type=click.IntRange(min=1), metavar="N", help="Use N processes. Default: one for each processor.")
+@jobs_option
 @click.option("--mutants", is_flag=True, help="Check incorrect protocols instead: each must violate the expected property.")
 @click.option("--explain", is_flag=True, help="Explain each property and its dependencies; show how each mutant violates it.")
 @click.option("--second-opinion", is_flag=True, help="Check every obligation with cvc5, too.")
@@ -48,6 +51,7 @@ def _list_specification_names() -> tuple[str, ...]:
 @add_engine_options
 def prove(
     specs: tuple[str, ...],
+    list_: bool,
     property_: str | None,
     jobs: int | None,
     mutants: bool,
@@ -69,6 +73,9 @@ def prove(
       kubeproof prove raft --property leader_completeness --explain
       kubeproof prove --mutants
     """
+    if list_:
+        print_listing(_list_properties(specs) if specs else _list_specifications(), as_json=report.as_json)
+        return 0
     from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
     from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
@@ -112,6 +119,25 @@ def prove(
     return report.end(results)
 
 
+def _list_specifications() -> Iterator[dict[str, str]]:
+    from kubeproof.models import catalogue
+
+    for name in catalogue.NAMES:
+        yield {"spec": name, "description": catalogue.load(name).sentence}
+
+
+def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
+    """Yield the properties and theorems that have a sentence. The others only serve their proofs."""
+    from kubeproof.conformance.proofs.work import load_specification
+
+    for name in names:
+        specification = load_specification(name)
+        for claims in (specification.properties, specification.theorems):
+            for id_, claim in claims.items():
+                if claim.sentence:
+                    yield {"spec": name, "property": id_, "description": claim.sentence}
+
+
 def _print_theorem(results: list[Result]) -> None:
     """Print the theorem about the whole control plane, if all its parts, links and controls hold."""
     from kubeproof.conformance.proofs.chain import draw_graph, list_links
@@ -128,16 +154,17 @@ def _print_theorem(results: list[Result]) -> None:
         click.echo()
 
 
-@click.command()
+@click.command(cls=Command, manual="proofs.md")
 @click.argument("name", metavar="SPEC", shell_complete=make_completer(_list_specification_names))
 @click.option(
     "--tla",
     "folder",
     type=click.Path(file_okay=False, path_type=Path),
-    metavar="FOLDER",
-    help="Write a TLA+ module and a configuration for TLC into FOLDER instead.",
+    metavar="DIR",
+    help="Write a TLA+ module and a configuration for TLC into DIR instead.",
 )
-def spec(name: str, folder: Path | None) -> int:
+@json_option
+def spec(name: str, folder: Path | None, as_json: bool) -> int:
     """Print a specification in readable form.
 
     It shows the state, the actions with their guards and updates, and the properties. SPEC is a name, or FILE.py[:NAME].
@@ -147,15 +174,17 @@ def spec(name: str, folder: Path | None) -> int:
       kubeproof spec raft
       kubeproof spec replica_set --tla tla
     """
-    from kubeproof.conformance.proofs.describe import describe_specification
+    from kubeproof.conformance.proofs.describe import describe_specification, outline_specification
     from kubeproof.conformance.proofs.tla import export
     from kubeproof.conformance.proofs.work import load_specification
 
-    if folder is None:
+    if folder is not None:
+        for path in export(name, folder):
+            click.echo(json.dumps({"file": str(path)}) if as_json else f"wrote {path}")
+    elif as_json:
+        click.echo(json.dumps(outline_specification(load_specification(name))))
+    else:
         click.echo("\n".join(describe_specification(load_specification(name))))
-        return 0
-    for path in export(name, folder):
-        click.echo(f"wrote {path}")
     return 0
 
 

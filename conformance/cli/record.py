@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.command import Command, Option, point_to_manual
+from kubeproof.conformance.cli.durations import Seconds
+from kubeproof.conformance.cli.options import make_list_option
 from kubeproof.conformance.report.results import make_printable
 
 if TYPE_CHECKING:
@@ -31,12 +34,12 @@ def make_security(cacert: str | None, cert: str | None, key: str | None, user: s
     return Security(cacert, cert, key, User(*user.split(":", 1)) if user else None)
 
 
-@click.group()
+@click.group(epilog=point_to_manual("reference/recordings.md"))
 def record() -> None:
     """Record a real system."""
 
 
-@record.command("etcd")
+@record.command("etcd", cls=Command, manual="recording-etcd.md")
 @click.option("--out", metavar="FILE", required=True, help="The file to write, or - for standard output.")
 @click.option("--etcd", "binary", metavar="BINARY", help="The etcd to start. Default: the installed one.")
 @click.option("--endpoint", metavar="URL", help="Record this running store instead, under a key prefix of its own.")
@@ -55,7 +58,7 @@ def record() -> None:
     help="Number of requests of all clients together.",
 )
 @click.option("--seed", type=int, default=0, show_default=True, help="Seed of the requests and the faults.")
-@click.option("--faults", default="", metavar="LIST", help="Faults to inject: kill, restart, pause, leader; separated by commas.")
+@make_list_option("--faults", "Faults to inject: kill, restart, pause, leader.")
 @click.option("--format", "format_", type=click.Choice(["run", "etcd-answers"]), default="run", show_default=True)
 @click.option("--scenario", metavar="NAME", help="Reproduce a known bug of etcd instead; exit code 1 if it does not occur.")
 def record_etcd(
@@ -70,7 +73,7 @@ def record_etcd(
     clients: int,
     operations: int,
     seed: int,
-    faults: str,
+    faults: tuple[str, ...],
     format_: str,
     scenario: str | None,
 ) -> int:
@@ -90,7 +93,7 @@ def record_etcd(
     from kubeproof.conformance.record.etcd.record import Plan
     from kubeproof.conformance.record.output import is_standard_output
 
-    plan = Plan(members, clients, operations, seed, tuple(filter(None, faults.split(","))))
+    plan = Plan(members, clients, operations, seed, faults)
     if endpoint and (binary or scenario or faults or members > 1 or format_ != "run"):
         raise click.UsageError("--endpoint can be combined with --out, --clients, --operations, --seed and credentials only")
     if not endpoint and (cacert or cert or key or user):
@@ -104,11 +107,18 @@ def record_etcd(
     return 0 if done.as_expected else 1
 
 
-@record.command("kubernetes")
+@record.command("kubernetes", cls=Command, manual="checking-kubernetes.md")
 @click.option("--kubeconfig", metavar="FILE", help="The cluster, and the credentials for it. Default: as for kubectl.")
 @click.option("--context", "contexts", metavar="NAME", multiple=True, help="The context of an API server; repeatable.")
 @click.option("--out", metavar="DIR", required=True, help="The folder to write, with a file for each API server.")
-@click.option("--seconds", type=click.FloatRange(min=0), metavar="S", help="Stop after S seconds. Default: at Ctrl-C or SIGTERM.")
+@click.option(
+    "--duration",
+    "seconds",
+    cls=Option,
+    aliases=["--seconds"],
+    type=Seconds(0, YEAR_S),
+    help="Stop after this time. Default: at Ctrl-C or SIGTERM.",
+)
 @click.option("--all-fields", is_flag=True, help="Keep whole objects, also the values of env, for custom invariants.")
 def record_control_plane(
     kubeconfig: str | None, contexts: tuple[str, ...], out: str, seconds: float | None, all_fields: bool
@@ -120,15 +130,12 @@ def record_control_plane(
 
     \b
     Examples:
-      kubeproof record kubernetes --out recorded --seconds 600
+      kubeproof record kubernetes --out recorded --duration 10m
       kubeproof record kubernetes --out recorded --context master-1 --context master-2
       kubeproof check recorded
     """
     from kubeproof.conformance.record.kubernetes.watches import record
 
-    # Written with `not`, so that NaN is rejected, too.
-    if seconds is not None and not seconds < YEAR_S:
-        raise click.BadParameter("expected less than a year", param_hint="--seconds")
     done = record(kubeconfig, out, seconds, contexts, all_fields=all_fields)
     for gap in done.gaps:
         click.echo(f"Warning: {make_printable(gap)}", err=True)
@@ -136,7 +143,7 @@ def record_control_plane(
     return 0
 
 
-@record.command("kubernetes-answers")
+@record.command("kubernetes-answers", cls=Command, manual="recorded-answers.md")
 @click.option("--kubeconfig", metavar="FILE", required=True, help="The test server, and the credentials for it.")
 @click.option("--context", metavar="NAME", help="The context to use. Default: the current one.")
 @click.option("--story", metavar="FILE", help="The request script, or a trace, to send. Default: everyday requests.")

@@ -12,11 +12,12 @@ from pathlib import Path
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.recorders import RECORDERS
 from kubeproof.conformance.report.results import make_printable
 
 
-@click.command()
+@click.command(cls=Command, manual="recording-raft.md")
 @click.argument("library", type=click.Choice(list(RECORDERS)))
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
 def recorder(library: str, folder: Path) -> int:

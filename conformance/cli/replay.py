@@ -12,6 +12,7 @@ from functools import partial
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import INDENT, format_result
@@ -19,7 +20,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
-@click.command()
+@click.command(cls=Command, manual="command-line.md")
 @click.argument("runs", metavar="RUN...", nargs=-1, required=True)
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
 @click.option("--model", metavar="FILE.py[:NAME]", help="The custom model, if the Run was made with one.")

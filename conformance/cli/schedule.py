@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import click
 
-from kubeproof.conformance.cli.options import add_limit_options, release_option
+from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.options import add_common_options, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import format_result, make_printable
 from kubeproof.conformance.run.details.placement import PlacementDetails
@@ -17,7 +18,7 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import MIXED, Release
 
 
-@click.command()
+@click.command(cls=Command, manual="scheduler.md")
 @click.option(
     "--cluster",
     "first",
@@ -34,11 +35,18 @@ from kubeproof.impl.release import MIXED, Release
     required=True,
     help="The manifests of pods, Deployments, Jobs and so on, or NAMESPACE/NAME of a pod in the cluster.",
 )
-@click.option("--config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
-@click.option("--plugins", metavar="FILE.py", help="Custom plugins.")
+@click.option(
+    "--scheduler-config",
+    "config",
+    cls=Option,
+    aliases=["--config"],
+    metavar="FILE",
+    help="A KubeSchedulerConfiguration. Default: that of Kubernetes.",
+)
+@click.option("--scheduler-plugins", "plugins", cls=Option, aliases=["--plugins"], metavar="FILE.py", help="Custom plugins.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @release_option
-@add_limit_options
+@add_common_options
 def schedule(
     first: tuple[str, ...],
     more: tuple[str, ...],

@@ -25,7 +25,8 @@ from typing import TYPE_CHECKING
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.cli.options import release_option
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.report.results import format_check_result, make_printable
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.extras import format_install_command
@@ -45,12 +46,12 @@ if TYPE_CHECKING:
 COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-manager"
 ETCD_PARAMETERS = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
 ALLOWED_IN_MODE = {
-    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "keep_values", "bugs", *ETCD_PARAMETERS},
+    "--etcd": {"etcd", "masters", "faults", "seed", "address", "port", "out", "keep_values", "bugs", *ETCD_PARAMETERS},
     "--masters": {
         "masters",
         "nodes",
         "without",
-        "chaos",
+        "faults",
         "seed",
         "address",
         "port",
@@ -65,7 +66,7 @@ ALLOWED_IN_MODE = {
 """The parameters that each mode accepts."""
 REQUIRED_MODE = {
     "bugs": "--masters or --etcd",
-    "chaos": "--masters",
+    "faults": "--masters",
     "seed": "--masters",
     **dict.fromkeys(ETCD_PARAMETERS, "--etcd"),
 }
@@ -101,7 +102,7 @@ def _explain_missing_extra() -> Iterator[None]:
         raise click.ClickException(f"kubeproof serve needs the extra `server`: {format_install_command('server')}") from None
 
 
-class _Serve(click.Command):
+class _Serve(Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Run only what follows `--`: in `--apply *.yaml`, the second file is no command."""
         after = len(args) - args.index("--") - 1 if "--" in args else 0
@@ -113,7 +114,7 @@ class _Serve(click.Command):
         return rest
 
 
-@click.command(cls=_Serve)
+@click.command(cls=_Serve, manual="control-plane.md")
 @click.argument("command", nargs=-1, metavar="[-- COMMAND...]")
 @click.option("--apply", "manifests", multiple=True, metavar="FILE|DIR", help="Apply these manifests at the start. Repeatable.")
 @click.option(
@@ -161,7 +162,7 @@ class _Serve(click.Command):
 @click.option("--scheduler-config", "config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Custom plugins.")
 @click.option("--masters", type=click.IntRange(1, 9), metavar="N", help="Run N control-plane nodes. With --etcd: N members.")
-@click.option("--chaos", default="", metavar="NAME,...", help="With --masters: faults, such as pause and partition.")
+@make_list_option("--faults", "With --masters: faults, such as pause and partition.", aliases=["--chaos"])
 @click.option("--seed", type=int, default=1, show_default=True, metavar="S", help="With --masters: seed of all random choices.")
 @click.option("--etcd", is_flag=True, help="Serve only the store, to clients of etcd such as a real API server.")
 @click.option(
@@ -196,7 +197,7 @@ def serve(
     config: str | None,
     plugins: str | None,
     masters: int | None,
-    chaos: str,
+    faults: tuple[str, ...],
     seed: int,
     etcd: bool,
     bugs: tuple[str, ...],
@@ -219,7 +220,7 @@ def serve(
       kubeproof serve                                 print the kubectl command to use
       kubeproof serve --kubeconfig config --data dir  keep the objects for the next time
       kubeproof serve --apply crds -- pytest          run a test suite on a new cluster
-      kubeproof serve --masters 3 --chaos pause       test your operator against pauses of the control plane
+      kubeproof serve --masters 3 --faults pause      test your operator against pauses of the control plane
       kubeproof serve --etcd                          print the etcdctl command to use
     """
     _reject_unused(context, "--etcd" if etcd else "--masters" if masters else None)
@@ -237,9 +238,7 @@ def serve(
     if masters:
         from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 
-        plan = make_cluster_plan(
-            masters, nodes, seed, [name for name in chaos.split(",") if name], bugs=bugs, option="--chaos", release=release
-        )
+        plan = make_cluster_plan(masters, nodes, seed, faults, bugs=bugs, release=release)
     if etcd:
         from kubeproof.conformance.serve.etcd.tls import read_tls
 

@@ -14,7 +14,15 @@ import click
 from click.core import ParameterSource
 
 from kubeproof.conformance.catalogue import SIMULATIONS, load_simulation
-from kubeproof.conformance.cli.options import add_engine_options, cluster_option, release_option
+from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.options import (
+    add_engine_options,
+    cluster_option,
+    jobs_option,
+    make_list_option,
+    release_option,
+    require_distinct_settings,
+)
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -27,7 +35,7 @@ if TYPE_CHECKING:
 MISSED = "          this run did not expose the injected bug; other seeds or faults may: try --seeds 100, and --faults"
 
 
-@click.command()
+@click.command(cls=Command, manual="simulation.md")
 @click.argument("system", type=click.Choice(list(SIMULATIONS)))
 @click.option("--masters", type=int, default=3, show_default=True, metavar="N", help="cluster: control-plane nodes.")
 @click.option("--nodes", type=int, metavar="N", help="raft, etcd: number of members (3). cluster: number of nodes (10).")
@@ -37,20 +45,34 @@ MISSED = "          this run did not expose the injected bug; other seeds or fau
     "--seeds", type=click.IntRange(1, 1_000_000), default=1, metavar="N", help="Simulate N clusters: this seed and the next."
 )
 @click.option("--events", type=int, default=10_000, show_default=True, metavar="N", help="raft: stop after N events.")
-@click.option(
-    "--faults", metavar="NAME,...", help="Faults of the environment: crash, partition and others. cluster, etcd: or `all`."
-)
-@click.option("--workload", metavar="NAME,...", help="cluster: what users do besides running applications.")
+@make_list_option("--faults", "Faults of the environment: crash, partition and others. cluster, etcd: or `all`.")
+@make_list_option("--workload", "cluster: what users do besides running applications.")
 @click.option("--bug", multiple=True, metavar="NAME", help="Inject a documented bug. Repeatable.")
-@click.option("--option", "options", multiple=True, metavar="NAME[=VALUE]", help="raft: a setting of the members. Repeatable.")
+@click.option(
+    "--set",
+    "options",
+    cls=Option,
+    aliases=["--option"],
+    multiple=True,
+    metavar="KEY[=VALUE]",
+    help="raft: a setting of the members. Repeatable.",
+)
 @click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")
 @click.option("--out", type=click.Path(dir_okay=False), metavar="FILE", help="Write the Run to FILE.")
 @release_option
+@jobs_option
 @cluster_option
 @add_engine_options
 @click.pass_context
 def simulate(
-    context: click.Context, /, system: str, seeds: int, cluster: Cluster | None, report: Report, **arguments: Any
+    context: click.Context,
+    /,
+    system: str,
+    seeds: int,
+    jobs: int | None,
+    cluster: Cluster | None,
+    report: Report,
+    **arguments: Any,
 ) -> int:
     """Simulate a cluster, and check its run.
 
@@ -62,7 +84,7 @@ def simulate(
     \b
     Examples:
       kubeproof simulate raft --nodes 5 --seed 7 --events 20000 --faults crash,partition,loss,duplicate,reorder
-      kubeproof simulate raft --option pre_vote --option disk_ms=1-5 --faults membership,compaction --liveness
+      kubeproof simulate raft --set pre_vote --set disk_ms=1-5 --faults membership,compaction --liveness
       kubeproof simulate raft --seed 3 --faults crash --bug raft-vote-not-stored --out violated.ndjson
       kubeproof simulate raft --seeds 100 --faults crash,partition
       kubeproof simulate etcd --seeds 20 --faults all
@@ -75,21 +97,20 @@ def simulate(
         name: value for name, value in arguments.items() if context.get_parameter_source(name) is not ParameterSource.DEFAULT
     }
     if unused := [name for name in given if name not in signature(run).parameters]:
-        flag = "option" if unused[0] == "options" else unused[0]
+        flag = "set" if unused[0] == "options" else unused[0]
         raise click.UsageError(f"--{flag} has no meaning for {system}")
-    for name in {"faults", "workload"} & given.keys():
-        given[name] = [each for each in given[name].split(",") if each]
     if "bug" in given:
         from kubeproof.conformance.scenarios.scenario import resolve_switches
 
         given["bug"] = tuple(resolve_switches(given["bug"]))
     if "options" in given:
+        require_distinct_settings(given["options"])
         given["options"] = read_options(given["options"])
     executor: Executor | None = cluster
     if seeds > 1 and executor is None:
         from kubeproof.conformance.workers.processes import make_local_executor
 
-        executor = make_local_executor(min(seeds, available_processors()))
+        executor = make_local_executor(min(seeds, jobs or available_processors()))
     if executor is not None and "out" in given:
         raise click.UsageError("expected no --out with --seeds or --ray: only the Runs of violations are kept")
     first = arguments["seed"]

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.groups import BASE_SUBJECT, print_groups, print_jobs, write_summary
 from kubeproof.conformance.cli.manifests import collect_results, generate_event_jobs
 from kubeproof.conformance.cli.operator import make_operator_job
@@ -50,7 +51,7 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-@click.command()
+@click.command(cls=Command, manual="ci.md")
 @click.option("--quick", is_flag=True, help="20 simulated seeds instead of 200.")
 @click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
 @click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")

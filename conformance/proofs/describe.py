@@ -57,9 +57,7 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         if action.says:
             yield f"  {action.says}"
         yield from (f"  if {guard}: {text(formula)}" for guard, formula in action.guards.items())
-        for symbol, (parameters, body) in action.updates.items():
-            place = f"({', '.join(each.name for each in parameters)})" if parameters else ""
-            yield f"  {symbol.name}{place} becomes {text(body)}"
+        yield from (f"  {update}" for update in _format_updates(action))
     # A property without a source is not published, and only serves the proofs of others.
     for title, promised in (("Properties", True), ("Auxiliary invariants", False)):
         yield from ("", title)
@@ -70,6 +68,54 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         yield from ("", "Liveness")
         for theorem in spec.theorems.values():
             yield from _describe_theorem(spec, theorem)
+
+
+def outline_specification(spec: Specification) -> dict[str, object]:
+    """Return the JSON object of `kubeproof spec --json`. Formulas are written as in the text."""
+    return {
+        "spec": spec.name,
+        "description": spec.sentence,
+        "sorts": {name_of(sort): describe_sort(sort) for sort in spec.sorts},
+        "symbols": {
+            symbol.name: {
+                "signature": format_signature(symbol),
+                "description": symbol.says,
+                "rigid": symbol.rigid,
+                "ghost": symbol.ghost,
+            }
+            for symbol in spec.symbols
+        },
+        "sizes": {name: define_size(size) for name, size in spec.sizes.items()},
+        "axioms": {name: text(axiom.formula) for name, axiom in spec.axioms.items()},
+        "initially": {name: text(formula) for name, formula in spec.initially.items()},
+        "actions": {
+            name: {
+                "signature": format_action_heading(action),
+                "description": action.says,
+                "guards": {guard: text(formula) for guard, formula in action.guards.items()},
+                "updates": [*_format_updates(action)],
+            }
+            for name, action in spec.actions.items()
+        },
+        "properties": {
+            name: _outline_claim(claim, text(build_statement(spec, claim)), claim.assumes)
+            for name, claim in spec.properties.items()
+        },
+        "theorems": {
+            name: _outline_claim(claim, state_theorem(claim), list_assumptions(spec, claim))
+            for name, claim in spec.theorems.items()
+        },
+    }
+
+
+def _outline_claim(claim: Property | Theorem, formula: str, assumptions: Iterable[object]) -> dict[str, object]:
+    return {"description": claim.sentence, "source": claim.source, "assumes": [*map(str, assumptions)], "formula": formula}
+
+
+def _format_updates(action: Action) -> Iterator[str]:
+    for symbol, (parameters, body) in action.updates.items():
+        place = f"({', '.join(each.name for each in parameters)})" if parameters else ""
+        yield f"{symbol.name}{place} becomes {text(body)}"
 
 
 def define_size(size: Size) -> str:

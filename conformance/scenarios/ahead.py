@@ -21,12 +21,12 @@ from kubeproof.conformance.workers.processes import Processes, make_local_execut
 Check = Callable[[str, Limits], Result]
 
 
-def make_warm_executor(tasks: int) -> Executor:
-    """Return an executor with one process per processor, but no more than there are tasks.
+def make_warm_executor(tasks: int, jobs: int | None = None) -> Executor:
+    """Return an executor with `jobs` processes or one per processor, but no more than there are tasks.
 
     A tiny exploration runs first, so that the forked workers inherit what the search has loaded.
     """
-    executor = make_local_executor(min(tasks, available_processors()))
+    executor = make_local_executor(min(tasks, jobs or available_processors()))
     if isinstance(executor, Processes):
         Exploration(load_model_factory("register")(), Limits()).run()
     return executor

@@ -39,7 +39,6 @@ class Input(NamedTuple):
     additions: tuple[Addition, ...] = ()
     patches: tuple = ()
     component: tuple[str, ...] = ()
-    has_limits: bool = True
 
     def add(self, text, file=None):
         if file is None:
@@ -219,7 +218,7 @@ def make_failover(*_):
 
 @declare
 def make_failover_time(*_):
-    return Input("failover-time --lease 15s --renew 10s --retry 2s", has_limits=False)
+    return Input("failover-time --lease 15s --renew 10s --retry 2s")
 
 
 # ---- real processes

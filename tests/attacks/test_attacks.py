@@ -83,8 +83,7 @@ def list_attacks(target):
         attacks.append(draw_killed_worker)
     if target.census.limit_checks:
         attacks.append(draw_expiry)
-    if target.input.has_limits:
-        attacks.append(draw_addition)
+    attacks.append(draw_addition)
     return attacks
 
 
@@ -93,8 +92,7 @@ def target(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp(request.param)
     with ExitStack() as servers:
         input_ = INPUTS[request.param](folder, servers)
-        if input_.has_limits:
-            input_ = input_.add("--time-limit 3600")
+        input_ = input_.add("--time-limit 3600")
         done, _ = execute(input_._replace(patches=(*input_.patches, partial(sabotage.take_census, folder / "census"))))
         assert done.returncode == VIOLATED, done.stdout + done.stderr
         yield Target(input_, sabotage.read_census(folder / "census"))

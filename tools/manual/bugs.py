@@ -31,7 +31,7 @@ def _scenarios(name: str) -> list[str]:
 
 def _simulations(name: str) -> Iterator[str]:
     if bug := raft.BUGS.get(name):
-        options = [f"--option {option}={as_typed(value)}" for option, value in bug.options.items()]
+        options = [f"--set {option}={as_typed(value)}" for option, value in bug.options.items()]
         yield f"{code(' '.join(['raft', *options]))}: {code(bug.breaks)}"
     for row in etcd.FOUND:
         if row.bug == name:

@@ -8,22 +8,21 @@ from collections.abc import Iterator
 
 import click
 
+from kubeproof.conformance.cli.command import is_common
 from kubeproof.conformance.cli.main import cli
 from tools.manual.markdown import code, table
-
-SHARED = ("--json", "--junit", "--sarif", "--report", "--time-limit", "--memory-limit", "--require", "--ray")
-"""command-line.md explains these options once, so the section of a command only names them."""
 
 
 def sections() -> str:
     """Return a section for each command."""
-    return "\n".join(block for name, command in sorted(_commands(cli)) for block in _section(name, command))
+    return "\n".join(block for name, command in sorted(list_commands(cli)) for block in _section(name, command))
 
 
-def _commands(group: click.Group, prefix: str = "") -> Iterator[tuple[str, click.Command]]:
+def list_commands(group: click.Group, prefix: str = "") -> Iterator[tuple[str, click.Command]]:
+    """Yield each command and subcommand with its whole name."""
     for name, command in group.commands.items():
         if isinstance(command, click.Group):
-            yield from _commands(command, f"{prefix}{name} ")
+            yield from list_commands(command, f"{prefix}{name} ")
         elif not command.hidden:
             yield prefix + name, command
 
@@ -33,10 +32,11 @@ def _section(name: str, command: click.Command) -> Iterator[str]:
     yield f"## {name}\n"
     yield code(" ".join(["kubeproof", name, *filter(None, command.collect_usage_pieces(context))])) + "\n"
     yield from map(_paragraph, inspect.cleandoc(command.help or "").split("\n\n"))
-    records = {each.opts[-1]: each.get_help_record(context) for each in command.params if isinstance(each, click.Option)}
-    if rows := [(code(record[0]), record[1]) for flag, record in records.items() if record and flag not in SHARED]:
+    options = [option for option in command.params if isinstance(option, click.Option)]
+    records = [option.get_help_record(context) for option in options if not is_common(option)]
+    if rows := [(code(record[0]), record[1]) for record in records if record]:
         yield table(("option", "effect"), rows)
-    if shared := [flag for flag in SHARED if flag in records]:
+    if shared := [option.opts[0] for option in options if is_common(option)]:
         yield f"[Shared options](../command-line.md#shared-options): {code(*shared)}.\n"
 
 

@@ -79,7 +79,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
         "cluster faults": _glossary(("`--faults`", "what happens"), FAULTS),
         "workloads": _glossary(("`--workload`", "what happens"), {name: each.sentence for name, each in WORKLOADS.items()}),
         "raft faults": _glossary(("`--faults`", "what happens"), raft.FAULTS),
-        "raft options": _glossary(("`--option`", "default"), raft.OPTIONS),
+        "raft options": _glossary(("`--set`", "default"), raft.OPTIONS),
     },
     "reference/traces.md": {"properties": lambda: table(("property", "what it says", "source"), raft.properties())},
 }

@@ -1,4 +1,4 @@
-"""The faults: those of the servers that the test has started, and the commands of `--fault`.
+"""The faults: those of the servers that the test has started, and the commands of `--custom-fault`.
 
 A fault is a context manager, which starts it on entry and ends it on exit. `inject` surrounds it with probes, and waits until
 the servers have recovered, so that faults never overlap and each violation has one suspect.
@@ -129,7 +129,7 @@ def run_command(bed: Testbed, name: str, command: str) -> Iterator[None]:
         if shell.returncode:
             log.seek(0)
             last = log.read().decode(errors="replace").strip().rpartition("\n")[2] or "it has printed nothing"
-            raise InvalidInput("--fault", None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")
+            raise InvalidInput("--custom-fault", None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")
 
 
 def inject(

@@ -88,7 +88,7 @@ def _write_message(campaign: GeneratedCampaign, decision: Decision, details: Com
 def _require_valid(subject: ComponentUnderTest, options: Options) -> None:
     options.require_valid()
     require_known("--forbid", subject.forbidden, sorted({name for excuse in EXCUSES for name in excuse.properties}))
-    unsupported = {"--faults 2": options.faults > 1, "--resume": options.resume, "--ray": options.cluster}
+    unsupported = {"--pairs": options.faults > 1, "--resume": options.resume, "--ray": options.cluster}
     for flag, is_given in unsupported.items():
         if is_given:
             raise InvalidInput(flag, None, "expected it only with written plans, not with --generate")

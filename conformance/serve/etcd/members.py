@@ -1,6 +1,6 @@
 """The multi-member backend of `kubeproof serve --etcd`: a simulated etcd cluster with faults, for real clients.
 
-It reuses the simulated control plane, without API servers and nodes. With `--chaos`, its members crash, pause and are
+It reuses the simulated control plane, without API servers and nodes. With `--faults`, its members crash, pause and are
 partitioned, so that a real client such as kube-apiserver experiences elections and timeouts. `SimulatedMember` and `Stream`
 adapt the simulation's callbacks to the asyncio interfaces of service.py.
 """
@@ -37,7 +37,7 @@ class Members:
 
     def __init__(self, plan: Plan, report: Report) -> None:
         """Start, and elect a leader."""
-        require_known("--chaos", plan.faults, FAULTS)
+        require_known("--faults", plan.faults, FAULTS)
         self.world = World(plan.seed)
         options = Options(plan.masters, nodes=0, bugs=switched_on(plan.bugs), without=(API_SERVER,))
         self._cluster = Cluster(self.world, options, Unobserved())

@@ -131,7 +131,8 @@ def every_command(group: click.Group = cli, name: str = "") -> Iterator[tuple[st
 def test_every_option_is_documented(name: str, command: click.Command) -> None:
     sections = re.split(r"^## ", (ROOT / "docs" / "reference" / "commands.md").read_text(), flags=re.MULTILINE)
     section = next(text for text in sections if text.startswith(f"{name}\n"))
-    options = [option for each in command.params for option in each.opts if option.startswith("--")]
+    shown = [each for each in command.params if isinstance(each, click.Option) and not each.hidden]
+    options = [option for each in shown for option in each.opts if option.startswith("--")]
     assert [option for option in options if not re.search(rf"[` ]{option}[`, ]", section)] == [], "run python -m tools.manual"
 
 

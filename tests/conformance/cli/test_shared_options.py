@@ -1,20 +1,144 @@
 """An option means the same in every command that has it."""
 
 import json
+import re
 from pathlib import Path
 
 import click
 import pytest
 from click.testing import CliRunner
 
+from kubeproof.conformance.cli.command import is_common
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.cli.operator import add_campaign_options
+from kubeproof.conformance.run.verdict import InvalidInput
+from tools.manual.commands import list_commands
 
-TRACE = Path(__file__).parents[3] / "traces" / "bad-vote-not-stored.ndjson"
+ROOT = Path(__file__).parents[3]
+TRACE = ROOT / "traces" / "bad-vote-not-stored.ndjson"
+COMMANDS = dict(list_commands(cli))
+COMMON = {"--json", "--junit", "--sarif", "--report", "-v", "--time-limit", "--memory-limit", "--jobs"}
+DESCRIBES = COMMON - {"--json"}, "It describes something, and has no verdict."
+WRITES = COMMON, "It writes files, and has no verdict."
+LACKING = {
+    **dict.fromkeys(("doctor", "help", "show", "spec"), DESCRIBES),
+    **dict.fromkeys(("adapters", "envtest", "export", "init", "recorder"), WRITES),
+    **dict.fromkeys(("record etcd", "record kubernetes", "record kubernetes-answers"), WRITES),
+    "serve": (COMMON, "Its output and exit code are those of its COMMAND. `check` takes the Run of --out."),
+    "conform apiserver": ({"--jobs"}, "Each fault hits all servers, so faults take turns."),
+    "conform store": ({"--jobs"}, "The checks share the revision and the compactions of one store."),
+    "failover": ({"--jobs"}, "The failures share their simulations and searches, in one process."),
+    "failover-time": ({"--jobs"}, "It evaluates a formula."),
+    "interaction": ({"--jobs"}, "Each directive depends on the one before."),
+    "replay": ({"--jobs"}, "Each event depends on the one before."),
+    "schedule": ({"--jobs"}, "Each pod's node depends on those before."),
+}
+"""The common options that a command lacks, with the reason."""
 
 
 def list_flags(name):
-    return {flag for parameter in cli.commands[name].params for flag in parameter.opts}
+    return {flag for parameter in COMMANDS[name].params for flag in parameter.opts}
+
+
+def parse(name, words):
+    return COMMANDS[name].make_context(name, words.split()).params
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_a_command_has_the_common_options_or_a_reason(name):
+    declared = {flag for option in COMMANDS[name].params if is_common(option) for flag in option.opts}
+    lacking, _reason = LACKING.get(name, (set(), ""))
+    assert COMMON - declared == lacking
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_the_help_has_one_spelling_and_leads_on(name):
+    command = COMMANDS[name]
+    text, _, end = CliRunner().invoke(cli, [*name.split(), "--help"]).stdout.partition("Also accepted:")
+    for alias, _ in command.list_aliases():
+        assert not re.search(rf"{alias}\b", text)
+    assert "kubeproof help ID" in text + end
+    assert (ROOT / "docs" / command.manual).is_file()
+
+
+def test_no_duration_is_a_plain_number():
+    for command in COMMANDS.values():
+        assert not [option for option in command.params if isinstance(option.type, click.types.FloatParamType)]
+
+
+@pytest.mark.parametrize(
+    ("name", "one", "other"),
+    [
+        ("serve", "--chaos pause,crash", "--faults pause --chaos=crash"),
+        ("simulate", "raft --option pre_vote", "raft --set pre_vote"),
+        ("manifests", "a --faults drain", "a --event drain"),
+        ("failover-time", "--releases", "--step-down"),
+        ("schedule", "--cluster a --pod b --config c", "--cluster a --pod b --scheduler-config c"),
+        ("conform apiserver", "--seconds 90 --fault a=b", "--duration 1m30s --custom-fault a=b"),
+        ("conform store", "--endpoint a --race-seconds 0", "--endpoint a --duration 0s"),
+        ("record kubernetes", "--out a --seconds 600", "--out a --duration 10m"),
+        ("bugs", "--time-limit 1e-3 --memory-limit 2048", "--time-limit 1ms --memory-limit 2Gi"),
+        ("bugs", "--memory-limit 512MB", "--memory-limit 0.5g"),
+    ],
+)
+def test_spellings_mean_the_same(name, one, other):
+    assert parse(name, one) == parse(name, other)
+
+
+@pytest.mark.parametrize("flag", ["--time-limit", "--memory-limit"])
+@pytest.mark.parametrize("value", ["", "nan", "-1", "3 days", "Gi", "1Ki"])
+def test_a_wrong_limit_is_rejected(flag, value):
+    with pytest.raises(click.BadParameter, match="such as"):
+        COMMANDS["bugs"].make_context("bugs", [flag, value])
+
+
+@pytest.mark.parametrize(
+    ("name", "words", "flag"),
+    [
+        ("explore", "--seed 1 --seed=2", "--seed"),
+        ("explore", "--threads 1 --jobs 2", "--jobs"),
+        ("manifests", "a -na --namespace b", "--namespace"),
+        ("conform store", "--endpoint a --compact --no-compact", "--compact/--no-compact"),
+        ("explore", "--seed 1 --seed 1 -v -v --forbid a --forbid b", None),
+        ("operator", "a --jobs 1 -- manager --jobs 2", None),
+    ],
+)
+def test_a_replaced_value_is_reported(capsys, name, words, flag):
+    parse(name, words)
+    assert capsys.readouterr().err == (f"Warning: {flag} is given twice, and only its last value counts\n" if flag else "")
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "explore failover --set fault=pause fault=crash",
+        "explore failover --all --set fault=pause --faults crash",
+        "explore failover --set release=1.34 --release 1.35",
+        "compare raft-crash --node etcd-raft --set terms=1 --set terms=2",
+        "simulate raft --set pre_vote --option pre_vote=false",
+    ],
+)
+def test_a_setting_has_one_value(words):
+    with pytest.raises(InvalidInput, match="is given twice"):
+        cli.main(words.split(), standalone_mode=False)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("words", "field"),
+    [
+        (["doctor"], "part"),
+        (["show", str(TRACE)], "line"),
+        (["spec", "raft"], "actions"),
+        (["prove", "--list"], "spec"),
+        (["prove", "--list", "raft"], "property"),
+        (["conform", "scheduler", "--list"], "plan"),
+    ],
+)
+def test_descriptions_and_lists_are_json_too(words, field):
+    lines = CliRunner().invoke(cli, [*words, "--json"], catch_exceptions=False).stdout.splitlines()
+    assert lines
+    assert all(json.loads(line)[field] for line in lines)
 
 
 def test_report_takes_the_options_of_check(tmp_path):
@@ -26,9 +150,9 @@ def test_report_takes_the_options_of_check(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["explore", "compare"])
-def test_jobs_stands_for_threads(name):
-    context = cli.commands[name].make_context(name, ["--jobs", "3"], resilient_parsing=True)
-    assert context.params["threads"] == 3
+def test_threads_stands_for_jobs(name):
+    context = cli.commands[name].make_context(name, ["--threads", "3"], resilient_parsing=True)
+    assert context.params["jobs"] == 3
 
 
 @pytest.mark.parametrize(("words", "faults"), [([], 1), (["--pairs"], 2), (["--faults", "2"], 2)])

@@ -52,10 +52,9 @@ def make_cluster_plan(
     topology: str = "stacked",
     bugs: Collection[str] = (),
     workload: Collection[str] = (),
-    option: str = "--faults",
     release: GivenRelease = None,
 ) -> Plan:
-    """Check the parameters. Raises InvalidInput. `option` is the name under which faults are given."""
+    """Check the parameters. Raises InvalidInput."""
     for name, value, least, most in (
         ("--masters", masters, 1, MASTERS_MAX),
         ("--nodes", nodes, 1, NODES_MAX),
@@ -67,7 +66,7 @@ def make_cluster_plan(
     names = faults
     if ALL in faults:  # The faults of LEFT_OUT must still be named explicitly.
         names = ({*FAULTS} - {*LEFT_OUT}) | ({*faults} - {ALL})
-    for where, given, known in ((option, names, FAULTS), ("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
+    for where, given, known in (("--faults", names, FAULTS), ("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
         if unknown := sorted({*given} - {*known}):
             raise InvalidInput(where, None, f"unknown: {', '.join(unknown)} (known: {', '.join(known)})")
     chosen = tuple(name for name in FAULTS if name in names)

@@ -1,6 +1,6 @@
 """Chooses the `Settings` of a simulated Raft cluster, such as PreVote, message size limits and disk latency.
 
-They are either parsed from the `--option` arguments of `kubeproof simulate`, or drawn at random from the seed, so that a range
+They are either parsed from the `--set` arguments of `kubeproof simulate`, or drawn at random from the seed, so that a range
 of seeds covers many configurations.
 """
 
@@ -30,21 +30,21 @@ def read_options(texts: Iterable[str]) -> dict[str, Any]:
 def _read_option(text: str) -> tuple[str, Any]:
     name, equals, value = text.partition("=")
     if name not in DEFAULTS:
-        raise InvalidInput("--option", None, f"unknown option {name!r} (known: {', '.join(DEFAULTS)})")
+        raise InvalidInput("--set", None, f"unknown option {name!r} (known: {', '.join(DEFAULTS)})")
     default = DEFAULTS[name]
     if isinstance(default, bool):
         if not equals:
             return name, True
         if value in BOOLEANS:
             return name, BOOLEANS[value]
-        raise InvalidInput("--option", None, f"{name}: expected true or false, got {value!r}")
+        raise InvalidInput("--set", None, f"{name}: expected true or false, got {value!r}")
     parts = value.split("-") if isinstance(default, tuple) else [value]
     if len(parts) > 2 or not all(part.isascii() and part.isdigit() and len(part) < 20 for part in parts):
         shape = "a number or FROM-TO" if isinstance(default, tuple) else "a number"
-        raise InvalidInput("--option", None, f"{name}: expected {shape}, got {value!r}")
+        raise InvalidInput("--set", None, f"{name}: expected {shape}, got {value!r}")
     numbers = [int(part) for part in parts]
     if numbers[0] > numbers[-1]:
-        raise InvalidInput("--option", None, f"{name}: expected the smaller number first, got {value!r}")
+        raise InvalidInput("--set", None, f"{name}: expected the smaller number first, got {value!r}")
     return name, (numbers[0], numbers[-1]) if isinstance(default, tuple) else numbers[0]
 
 

@@ -1,0 +1,104 @@
+"""The class of all commands, which gives them the same layout of help and the same treatment of repeated options.
+
+The help has a command's own options first, then the common ones. An option has one spelling there. Its aliases, such as a
+former name, keep working for scripts, and are only named in a last section.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from copy import copy
+from typing import Any
+
+import click
+
+
+class Option(click.Option):
+    """An option that may have `aliases`, or be itself an alias for what `stands_for` says. Commands share the common ones."""
+
+    def __init__(
+        self, *declarations: Any, aliases: Sequence[str] = (), stands_for: str = "", is_common: bool = False, **attributes: Any
+    ) -> None:
+        super().__init__(*declarations, hidden=bool(stands_for), **attributes)
+        self.aliases = aliases
+        self.stands_for = stands_for
+        self.is_common = is_common
+
+    def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
+        """Let only the parser know the aliases, so that help, messages and completion have one spelling."""
+        spellings = self.opts
+        self.opts = [*spellings, *self.aliases]
+        super().add_to_parser(parser, ctx)
+        self.opts = spellings
+
+
+class Command(click.Command):
+    """A command of kubeproof. `manual` is the page of docs/ that describes it."""
+
+    def __init__(self, *arguments: Any, manual: str, **attributes: Any) -> None:
+        super().__init__(*arguments, **attributes)
+        self.manual = manual
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Warn where one value of an option replaces another.
+
+        That is no error, since wrappers such as action.yml put the user's options after their own.
+        """
+        if not ctx.resilient_parsing:
+            for flag, values in self._collect_values(ctx, args):
+                if len(set(values)) > 1:
+                    times = "twice" if len(values) == 2 else f"{len(values)} times"
+                    # The values are not repeated, since one may have a password.
+                    click.echo(f"Warning: {flag} is given {times}, and only its last value counts", err=True)
+        return super().parse_args(ctx, args)
+
+    def _collect_values(self, ctx: click.Context, args: Sequence[str]) -> Iterator[tuple[str, list[object]]]:
+        """Yield each given option that takes one value with all its values, by parsing as if it were repeatable."""
+        parser = self.make_parser(ctx)
+        options = [copy(option) for option in self.params if isinstance(option, click.Option) and not option.multiple]
+        for option in options:
+            option.multiple = True
+            option.add_to_parser(parser, ctx)
+        values, _, given = parser.parse_args([*args])
+        for option in options:
+            if option in given:
+                yield "/".join([option.opts[0], *option.secondary_opts]), values[str(option.name)]
+
+    def list_aliases(self) -> Iterator[tuple[str, str]]:
+        """Yield each other spelling with the one that it stands for."""
+        for option in self.params:
+            if isinstance(option, Option):
+                yield from ((alias, option.opts[0]) for alias in option.aliases)
+                if option.stands_for:
+                    yield f"{option.opts[0]} {option.metavar}", option.stands_for
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the own options, the common ones, and the aliases."""
+        own = []
+        common = []
+        for option in self.get_params(ctx):
+            if isinstance(option, click.Option) and (record := option.get_help_record(ctx)):
+                if is_common(option) or option.name == "help":
+                    common.append(record)
+                else:
+                    own.append(record)
+        aliases = [(alias, f"Prefer {spelling}.") for alias, spelling in self.list_aliases()]
+        for title, rows in (("Options", own), ("Common options", common), ("Also accepted", aliases)):
+            if rows:
+                with formatter.section(title):
+                    formatter.write_dl(rows)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
+        """Say where more is explained."""
+        formatter.write_paragraph()
+        formatter.write_text(point_to_manual(self.manual))
+
+
+def is_common(option: click.Parameter) -> bool:
+    """Return whether an option is one of those that docs/command-line.md describes for all commands."""
+    return isinstance(option, Option) and option.is_common
+
+
+def point_to_manual(page: str) -> str:
+    """Return the last sentences of a help text."""
+    return f"`kubeproof help ID` explains any id in a result. The manual has more: docs/{page} in kubeproof's repository."
