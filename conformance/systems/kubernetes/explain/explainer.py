@@ -29,7 +29,6 @@ LOSSY_SYNCS = 40
 """So many syncs are tried under the assumption that requests were lost."""
 STALLED_SYNCS = 200
 """So many are tried on the caches of stalled watches."""
-OTHER_LIMITS = "the controller follows stricter limits than the logged spec has"
 REOPENED = 3
 """A write may continue one of so many syncs before it."""
 REMEMBERED = 20
@@ -71,14 +70,6 @@ class Explainer:
             if call not in self._explained:
                 check()
                 deviations[call] = self._explain(call)
-        for queue in self._queues.values():
-            failed = [(call, deviation) for call in queue if call not in self._explained and (deviation := deviations[call])]
-            if not self._store.settings.is_complete and self._subject.shows_other_limits(failed, self._store):
-                deviations |= {
-                    call: deviation._replace(status=Status.UNDECIDED, gap=Gap(GapKind.UNSETTLED, OTHER_LIMITS))
-                    for call, deviation in failed
-                    if deviation.status is Status.UNEXPLAINED
-                }
         for call in self._positions:
             yield call, None if call in self._explained else deviations[call]
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Hashable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Digest, Store
@@ -81,5 +80,3 @@ class Subject(NamedTuple):
     """Whether its variants are stages of one real sync, which share the version of the owner."""
     creates_opaquely: bool = False
     """Whether the content of its new objects comes from outside the cluster. A creation can then be checked without its body."""
-    shows_other_limits: Callable[[Sequence[tuple[Call, Deviation]], Store], bool] = lambda _deviations, _store: False
-    """Whether the unexplained writes of a key follow stricter limits than its logged spec has. They are then undecided."""

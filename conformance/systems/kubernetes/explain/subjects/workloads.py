@@ -7,14 +7,12 @@ exposes a pod that was created twice.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from enum import Enum, auto
 from functools import partial
 from itertools import takewhile
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
@@ -37,7 +35,6 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import target_of
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Stage, daemon_set
 from kubeproof.impl.controllers.deployment import DEPLOYMENT, deployment_controller
-from kubeproof.impl.controllers.deployment_revisions import MAXIMUM
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.job import JOB, Expectations, job_controller
 from kubeproof.impl.controllers.job_pods import Backoff
@@ -102,31 +99,6 @@ def _start_deployment(attempt: Attempt) -> Steps:
     return attempt.reconcile(deployment_controller(hasher=partial(_read_hash, attempt)))
 
 
-def _rolls_cautiously(deviations: Sequence[tuple[Call, Deviation]], store: Store) -> bool:
-    """Whether a Deployment records a smaller surge in a ReplicaSet, or repeatedly takes smaller steps than it may."""
-    smaller_steps = 0
-    for call, deviation in deviations:
-        if call.resource != REPLICA_SETS or deviation.reference != deviation.request:
-            continue
-        stored = store.find_value(REPLICA_SETS, call.key, call.began)
-        before = stored["spec"]["replicas"] if stored else 0
-        for path, logged, wanted in deviation.differences:
-            if path[-1] == MAXIMUM and _are_counts(logged, wanted) and int(logged) < int(wanted):
-                return True
-            if (
-                path == ("spec", "replicas")
-                and _are_counts(logged, wanted)
-                and min(before, wanted) < logged < max(before, wanted)
-            ):
-                smaller_steps += 1
-    return smaller_steps > 1
-
-
-def _are_counts(*values: object) -> bool:
-    """Whether values are numbers. A wrong write may omit a field, or have any text in an annotation."""
-    return all(re.fullmatch(r"\d{1,10}", str(value)) for value in values)
-
-
 def _start_daemon_set(attempt: Attempt) -> Steps:
     return attempt.reconcile(
         daemon_set(partial(_pick_logged, attempt), hasher=partial(_read_hash, attempt), stage=attempt.variant)
@@ -181,7 +153,6 @@ OF_WORKLOADS = (
         rereads=(REPLICA_SETS,),
         digests={PODS: lambda pod: (pod["metadata"].get("ownerReferences"), has_ended(pod))},
         watcher=DEPLOYMENT,
-        shows_other_limits=_rolls_cautiously,
     ),
     Subject(
         STATEFUL_SET.name,

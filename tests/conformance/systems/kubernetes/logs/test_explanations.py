@@ -300,6 +300,6 @@ def test_the_real_controllers_are_explained(name):
 
 
 @pytest.mark.long
-def test_a_rollout_within_stricter_limits_is_undecided(check):
+def test_a_rollout_within_stricter_limits_is_unexplained(check):
     events = json.loads(record_text(1, 20).replace('"maxSurge": "25%"', '"maxSurge": "100%"'))
-    assert list_statuses(check(events)) == {"undecided"}
+    assert list_statuses(check(events)) == {"unexplained"}
