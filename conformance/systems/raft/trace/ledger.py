@@ -10,7 +10,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right, insort
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, create_empty_log, new_tuple
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, create_empty_log, measure_common_prefix, new_tuple
 from kubeproof.conformance.systems.raft.trace.node import Replica, Voters
 from kubeproof.conformance.systems.raft.trace.properties import LEADER_COMPLETENESS, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
@@ -169,7 +169,7 @@ class Ledger:
         """Require that a leader was elected with all entries that were committed in an earlier term."""
         if not reign.elected.has_prefix(committed):
             reason = f"the leader of term {reign.term} lacks an entry that was committed in term {by.term}"
-            got = f"other entries, or last index {reign.elected.last}"
+            got = _describe_instead(reign.elected, committed)
             evidence = (reign.cite_election(), _cite_commit(by))
             expected = f"entry {committed.last} of term {committed.get_last_term()}"
             raise WrongEvent(LEADER_COMPLETENESS, reign.leader, reason, "log", expected, got, evidence)
@@ -179,6 +179,18 @@ class Ledger:
         expected, got = (f"entry {index} of term {side.take_prefix(index).get_last_term()}" for side in (self.committed, log))
         reason = "it takes entries for committed that differ from those committed elsewhere"
         return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.cite_last_commit(),))
+
+
+def _describe_instead(log: Log, committed: Log) -> str:
+    """Return what a log has in place of the last committed entry."""
+    if log.last == 0:
+        return "an empty log"
+    if log.last < committed.last:
+        return f"a log that ends at entry {log.last}"
+    term = log.take_prefix(committed.last).get_last_term()
+    if term in (None, committed.get_last_term()):
+        return f"a log that differs from entry {measure_common_prefix(log, committed) + 1} on"
+    return f"entry {committed.last} of term {term}"
 
 
 def _cite_commit(by: CommittedIn) -> Evidence:
