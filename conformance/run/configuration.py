@@ -61,6 +61,8 @@ def _normalize(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     alternatives = _list_alternatives(type_)
     for alternative in alternatives:
         if _has_type(value, _strip_metadata(alternative)):
+            if isinstance(alternative, inspect.LiteralType) and value not in alternative.values:
+                raise reject_key(keys, _explain_unknown_name(value, alternative, alternatives))
             return _normalize_content(value, alternative, keys)
     for alternative in alternatives:
         if isinstance(alternative, inspect.ListType) and value is not None:
@@ -70,6 +72,15 @@ def _normalize(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     if isinstance(value, float):
         expected = expected.replace("a number", "a whole number")
     raise reject_key(keys, f"expected {expected}, got {_format_value(value)}")
+
+
+def _explain_unknown_name(value: str, names: inspect.LiteralType, alternatives: tuple[inspect.Type, ...]) -> str:
+    """Return the names that a key takes, and the table that it may take instead."""
+    known = [str(name) for name in names.values]
+    for table in alternatives:
+        if isinstance(table, inspect.StructType):
+            known.append(f"{{{table.fields[0].encode_name}: ...}}")
+    return explain_unknown_value(value, known)
 
 
 def _list_alternatives(type_: inspect.Type) -> tuple[inspect.Type, ...]:
@@ -93,8 +104,6 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     match type_:
         case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
             raise reject_key(keys, explain_unknown_value(value, names))
-        case inspect.LiteralType() if value not in type_.values:
-            raise reject_key(keys, explain_unknown_value(value, map(str, type_.values)))
         case inspect.IntType(ge=int(least)) if value < least:
             raise reject_key(keys, f"expected at least {least}, got {value}")
         case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
