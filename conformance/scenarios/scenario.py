@@ -93,10 +93,13 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """The release of Kubernetes, for the systems in which the reference stands in for it."""
 
     def format_settings(self) -> str:
-        """Return the options and sizes as `--set` takes them."""
+        """Return the options and sizes that are in effect, as `--set` takes them."""
         parameters = inspect.signature(self.maker()).parameters
         defaults = {key: parameter.default for key, parameter in parameters.items() if type(parameter.default) is str}
         settings = {key: value for key, value in {**defaults, **self.options, **self.size}.items() if value != ""}
+        if find_effective_sizes := getattr(self.maker(), "find_effective_sizes", None):
+            sizes = {key: parameter.default for key, parameter in parameters.items() if type(parameter.default) is int}
+            settings |= find_effective_sizes(sizes | self.size, self.options)
         return " ".join(f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items())
 
     def find_release(self) -> Release | None:

@@ -7,7 +7,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property, partial
 from typing import cast
 
@@ -133,16 +133,13 @@ def model(
     own_fixes = frozenset(fixed).intersection(FIXES)
     injected = Bugs(bugs, ",".join(name for name in fixed if name not in own_fixes), release)
     chosen = _choose_workload(workload or "replicaset", when_scaled, scalings)
-    replicas = max(replicas, chosen.replicas_min)
-    deletions = max(deletions, chosen.deletions_min)
-    scalings = max(scalings, chosen.scalings_min)
+    replicas, deletions, scalings, lag = _raise_sizes(chosen, replicas, deletions, scalings, lag)
     pods = replicas + 1 if scalings else replicas
     if pods > nodes:
         problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
         if chosen.replicas_min > 1 or chosen.scalings_min:
             problem += f"; workload={workload} needs nodes={pods} here"
         raise InvalidInput("size.replicas", None, problem)
-    lag = max(lag, pods) if lag else pods + 1
     # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
     has_informers = release is MIXED and not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
     workload = workload or "replicaset"
@@ -197,6 +194,24 @@ def model(
     )
 
 
+def _raise_sizes(workload: Workload, replicas: int, deletions: int, scalings: int, lag: int) -> tuple[int, int, int, int]:
+    """Raise these sizes to what the workload needs. A lag of 0 stands for the default."""
+    replicas = max(replicas, workload.replicas_min)
+    deletions = max(deletions, workload.deletions_min)
+    scalings = max(scalings, workload.scalings_min)
+    pods = replicas + 1 if scalings else replicas
+    lag = max(lag, pods) if lag else pods + 1
+    return replicas, deletions, scalings, lag
+
+
+def _find_effective_sizes(size: Mapping[str, int], options: Mapping[str, object]) -> dict[str, int]:
+    """Return the sizes that the model uses in place of the given ones."""
+    workload = WORKLOADS[str(options.get("workload") or "replicaset")]
+    names = ("replicas", "deletions", "scalings", "lag")
+    return dict(zip(names, _raise_sizes(workload, *[size[name] for name in names]), strict=True))
+
+
+vars(model)["find_effective_sizes"] = _find_effective_sizes
 vars(model)["choices"] = {
     "fault": of_faults.NAMES,
     "workload": ("", *WORKLOADS),
