@@ -24,6 +24,7 @@ MOVED = {
     "conformance.conform.generated.known_bugs": "conformance.conform.excuses.bugs",
     "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",
     "conformance.systems.kubernetes.manifests.gaps": "conformance.systems.kubernetes.manifests.risks",
+    "conformance.schedule.table": "conformance.report.placement",
     "testing": "conformance.library.testing",
     "conformance.scenarios.own_file": "conformance.explore.own_file",
     "impl.mistakes": "impl.bugs",

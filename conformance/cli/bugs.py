@@ -6,6 +6,7 @@ tests the checker itself. scenarios/track_record.py does the work; this module s
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 import click
@@ -13,10 +14,8 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.options import add_common_options, cluster_option, jobs_option, print_listing
-from kubeproof.conformance.cli.output import Report, format_row
-from kubeproof.conformance.report.results import INDENT, format_result, format_verdict, make_printable
-from kubeproof.conformance.run.details.exploration import BugDetails
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.exploration import format_bug
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -46,7 +45,6 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
       kubeproof bugs raft-vote-granted-twice
     """
     from kubeproof.conformance.scenarios.ahead import make_warm_executor
-    from kubeproof.conformance.scenarios.scenario import resolve_bug_name
     from kubeproof.conformance.scenarios.track_record import (
         check_bug,
         describe_cause,
@@ -63,29 +61,6 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
         ]
         print_listing(listing, as_json=report.as_json)
         return 0
-    shown = {id_: scenarios[bug] for id_ in ids if (bug := resolve_bug_name(id_)) in scenarios} if ids else scenarios
-    rows = [
-        ("bug", "reference", "property"),
-        *[(id_, get_bug_reference(each), str(each.property)) for id_, each in shown.items()],
-    ]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    widths += [5, 11, 0]
-    heads = (*rows[0], "steps", "     states", "seconds")
-    header = iter(
-        [INDENT + format_row(*zip(heads, widths, strict=True))]
-    )  # An iterator, so that only the first result prints it.
-
-    def format_bug(result: Result) -> list[str]:
-        details = result.details
-        if not isinstance(details, BugDetails):
-            return format_result(result)
-        values = result.subject, details.reference, str(result.property), details.steps, details.states, f"{result.seconds:.1f} s"
-        cells = format_row(*zip(values, widths, strict=True))
-        below = [result.message]
-        if ids:
-            below += _format_counterexample(details)
-        return [*header, f"{format_verdict(result.verdict)}  {cells}", *[INDENT + make_printable(line) for line in below if line]]
-
     chosen = list(ids)
     if not ids:
         for id_, scenario in scenarios.items():
@@ -93,11 +68,6 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
                 chosen.append(id_)
             else:
                 click.echo(f"skipped: {id_}: {why}", err=True)
-    return report.check_all("bug", chosen, check_bug, format_bug, cluster or make_warm_executor(len(chosen), jobs))
-
-
-def _format_counterexample(details: BugDetails) -> list[str]:
-    """Return the violation that the bug causes, the steps that lead to it, and the command that replays them."""
-    if details.replay is None:
-        return []
-    return [f"with the bug: {details.violation}", *details.story, f"replay: {details.replay}"]
+    return report.check_all(
+        "bug", chosen, check_bug, partial(format_bug, has_steps=bool(ids)), cluster or make_warm_executor(len(chosen), jobs)
+    )

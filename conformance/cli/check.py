@@ -82,7 +82,23 @@ def add_check_options(command: Callable[..., int]) -> Callable[..., int]:
     return command
 
 
+def _print_audit_policy(context: click.Context, _parameter: click.Parameter, is_given: bool) -> None:
+    if is_given and not context.resilient_parsing:
+        from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY
+
+        click.echo(AUDIT_POLICY, nl=False)
+        context.exit()
+
+
 @click.command(cls=Command, manual="checking-traces.md")
+@click.option(
+    "--audit-policy",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_print_audit_policy,
+    help="Print a policy for kube-apiserver's --audit-policy-file that logs what the checks need, and exit.",
+)
 @add_check_options
 def check(**options: Any) -> int:
     """Check traces and logs against the specification.

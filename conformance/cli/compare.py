@@ -16,7 +16,8 @@ import msgspec
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options, make_jobs_option, require_distinct_settings, set_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import INDENT, format_result, make_printable
+from kubeproof.conformance.report.lines import detail, indent
+from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -80,11 +81,9 @@ def format_comparison(result: Result) -> list[str]:
     lines = format_result(result)
     if not isinstance(result.details, ComparisonDetails):
         return lines
-    causes = result.details.differences
-    for cause in causes[:CAUSES_SHOWN]:
-        lines += [INDENT + make_printable(line) for line in _format_group(cause)]
-    if len(causes) > CAUSES_SHOWN:
-        lines.append(f"{INDENT}and {len(causes) - CAUSES_SHOWN} other causes (--json has them)")
+    for number, cause in enumerate(result.details.differences):
+        group = indent(_format_group(cause))
+        lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
     return lines
 
 

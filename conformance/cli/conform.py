@@ -138,10 +138,9 @@ def _add_command(name: str, example: str) -> None:
             require_hazards(forbids, plans, component)
 
         def check_plan(plan: str, limits: Limits) -> Result:
-            title = f"{plan} ({plans.index(plan) + 1} of {len(plans)})"
             out = None if options.out is None else str(Path(options.out, re.sub(r"\W+", "-", plan).strip("-")))
             with open_progress_line() as show:
-                shown = (lambda text: show(f"{title}: {text}")) if show else None
+                shown = (lambda text: show(f"{plan}: {text}")) if show else None
                 return check_component(plan, subject, options._replace(progress=shown, out=out), limits)
 
         return report.check_all(KIND, plans, check_plan, format_component_result)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -188,8 +187,7 @@ def explore(
         with import_model(name) as own:
             return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbids)
 
-    lines = partial(format_exploration, verbose=report.verbose)
-    return report.check_all("exploration", subjects, take_walks if walks else search, lines, executor)
+    return report.check_all("exploration", subjects, take_walks if walks else search, format_exploration, executor)
 
 
 def _tabulate_scenarios(groups: Iterable[str]) -> Iterator[tuple[str, ...]]:

@@ -7,15 +7,16 @@ distinct failure once.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.cli.output import Job, Report
-from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.cli.output import Job, Report, count_inputs
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_rows
+from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.results import format_verdict, make_printable
+from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
@@ -32,30 +33,39 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
         return report.check_all(KIND, subjects, table.explore_cell, executor=executor)
     ahead = Ahead(KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor)
     # The workers apply the limits. A Job is used only to turn a cell's exception into its result.
-    results = [report.apply_requirements(Job(KIND, subject, lambda each, _: ahead(each)).run(Limits())) for subject in subjects]
+    results = [
+        report.apply_requirements(Job(KIND, subject, lambda each, _: ahead(each)).run(Limits()))
+        for subject in count_inputs(subjects)
+    ]
     letters = assign_letters(HAZARDS)
-    print_table(make_rows(dict(zip(table.cells.values(), results, strict=True)), letters))
-    print()
-    print_table([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")])
-    command = " ".join(("kubeproof explore", table.name, "--set", *table.settings, *Cell("WORKLOAD", "FAULT").settings))
-    print(f"\nThe bounds of a cell, the steps to its hazards, and what prevents them: {make_printable(command)}")
-    print(f"Kubernetes {table.release.label} (--release)")
-    _print_failures(results)
+    worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)
+    figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
+    command = " ".join(("kubeproof explore", table.name, "-v --set", *table.settings, *Cell("WORKLOAD", "FAULT").settings))
+    lines = [
+        f"{format_verdict(worst)}  {make_printable(table.name)}  ({figures})",
+        *tabulate(make_rows(dict(zip(table.cells.values(), results, strict=True)), letters), heads=1),
+        "",
+        "A letter is a hazard that this fault can cause. Kubernetes allows these:",
+        *tabulate([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")]),
+        f"The bounds of a cell, the steps to its hazards, and what prevents them: `{make_printable(command)}`",
+        *abridge([line for result in results for line in format_exploration(result)], _format_failures(results)),
+    ]
+    report.print_lines(lines)
     for result in results:
         report.annotate(result)
     return report.end(results)
 
 
-def _print_failures(results: Iterable[Result]) -> None:
-    """Print each cause for which cells do not hold once, with the first of these cells."""
+def _format_failures(results: Iterable[Result]) -> Iterator[str]:
+    """Yield each cause for which cells do not hold once, with the first of these cells."""
     groups: dict[tuple[Verdict, str], list[Result]] = {}
     for result in results:
         if result.verdict is not Verdict.HOLDS:
             groups.setdefault((result.verdict, result.property or result.message), []).append(result)
     for (verdict, cause), (first, *others) in groups.items():
         if verdict is Verdict.VIOLATED:
-            print(*format_exploration(first), sep="\n")
+            yield from format_exploration(first)
         else:
-            print(f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
+            yield (f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
         if others:
-            print(f"          likewise in {format_count(len(others), 'other cell')}")
+            yield (f"          likewise in {format_count(len(others), 'other cell')}")

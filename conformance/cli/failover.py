@@ -13,14 +13,10 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options, add_pairs_option
 from kubeproof.conformance.cli.output import Report, split_job
-from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.report.outages import LEGEND, explain_outages, list_rows, tabulate_outages
-from kubeproof.conformance.report.results import format_result, format_verdict, make_printable
-from kubeproof.conformance.run.decision import Account, account_for, decide
-from kubeproof.conformance.run.details.failover import FailoverDetails
+from kubeproof.conformance.report.outages import format_cluster
+from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
 @click.command(cls=Command, manual="failover.md")
@@ -56,19 +52,8 @@ def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | Non
 
 def _print_cluster(results: Sequence[Result], report: Report) -> list[Result]:
     """Print the table of a cluster, and return its results as they are reported."""
-    checked = [report.apply_requirements(result) for result in results if isinstance(result.details, FailoverDetails)]
-    others = [result for result in results if not isinstance(result.details, FailoverDetails)]
-    if rows := list_rows(checked):
-        account = Account()
-        for result in (*checked, *others):
-            account.extend(account_for(result, result.subject))
-        verdict = decide(account).verdict
-        names = dict.fromkeys(name for row in rows for name, own in (row.properties or {}).items() if own is verdict)
-        seconds = sum(result.seconds for result in checked)
-        figures = f"{format_count(len(rows), 'failure')}, Kubernetes {rows[0].release}, {seconds:.2f} s"
-        print(f"{format_verdict(verdict)}  {make_printable(checked[0].subject)}  ({figures})  {', '.join(names)}")
-        print_table(tabulate_outages(rows))
-        print(LEGEND, "", *map(make_printable, explain_outages(rows, verbose=report.verbose)), sep="\n")
+    checked = [*map(report.apply_requirements, results)]
+    report.print_lines(format_cluster(checked))
     for result in checked:
         report.annotate(result)
-    return [*checked, *map(report.print, others)]
+    return checked

@@ -17,6 +17,7 @@ import click
 
 from kubeproof.conformance.cli.output import Job, Report, decide_ci_verdict
 from kubeproof.conformance.report.hazards import list_reachable_hazards
+from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.results import (
     INDENT,
     ResultFormatter,
@@ -29,6 +30,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import list_outside
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 
@@ -53,7 +55,7 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report,
             if decide_ci_verdict(result) is not Verdict.HOLDS:
                 report.print(result)
     if not report.as_json:
-        click.echo(_format_total(results))
+        report.print_lines([_format_total(results)])
     return report.end(results)
 
 
@@ -73,8 +75,7 @@ def print_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]
     for result, its_lines in zip(results, lines, strict=True):
         if result.kind != "manifests" and decide_ci_verdict(result) is not Verdict.HOLDS:
             report.print(result, its_lines)
-    for line in (*_summarize_manifests(results), f"{_format_total(results)}; --verbose prints each in full"):
-        click.echo(line)
+    report.print_lines([*_summarize_manifests(results), _format_total(results)])
     return report.end(results)
 
 
@@ -82,7 +83,7 @@ def write_summary(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the failures as Markdown, for the summary of a job. In an indented block, no text of the input is markup."""
     failed = [result for result in results if result.kind != "manifests" and decide_ci_verdict(result) is not Verdict.HOLDS]
     lines = [*[line for result in failed for line in format_result(result)], *_summarize_manifests(results)]
-    block = "".join(f"    {make_printable(click.unstyle(line))}\n" for line in lines).encode()
+    block = "".join(f"    {make_printable(click.unstyle(line))}\n" for line in select_brief(lines, Counter())).encode()
     if len(block) > SUMMARY_BYTES_MAX:
         block = block[:SUMMARY_BYTES_MAX].rpartition(b"\n")[0] + b"\n\nThe log of the job has the rest.\n"
     file.write(f"### kubeproof: {_format_total(results)}\n\n".encode() + block)
@@ -92,11 +93,11 @@ def _summarize_manifests(results: Sequence[Result]) -> list[str]:
     manifests = [result for result in results if result.kind == "manifests"]
     if not manifests:
         return []
-    from kubeproof.conformance.report.manifests import format_closing_notes, format_failures
+    from kubeproof.conformance.report.manifests import format_closing_notes, format_failures, format_patches
 
     comparisons = [result.message for result in manifests if result.subject == BASE_SUBJECT]
     compared = [INDENT + make_printable(part) for message in comparisons for part in message.split("; ")]
-    return [*compared, *format_failures(manifests), *format_closing_notes(manifests, is_brief=True)]
+    return [*compared, *format_failures(manifests), *format_closing_notes(manifests), *format_patches(manifests, is_brief=True)]
 
 
 def _print_line(
@@ -108,12 +109,16 @@ def _print_line(
 ) -> list[Result]:
     """Wait for the results of a group, print its line, and return them. Its verdict is the one that decides the exit code."""
     started = started or time.perf_counter()
-    results = [*map(report.apply_requirements, group)]
+    results = []
+    show_position(name)
+    for result in group:
+        results.append(report.apply_requirements(result))
+        show_position(f"{name}, part {len(results) + 1}")
     counts = Counter(map(decide_ci_verdict, results))
     worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     figures = f"{counts[Verdict.HOLDS]} of {len(results)} hold{others}, {time.perf_counter() - started:.1f} s"
-    click.echo(f"{format_verdict(worst)}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip())
+    report.print_lines([f"{format_verdict(worst)}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip()])
     return results
 
 

@@ -66,6 +66,6 @@ def _format_by_kind(result: Result) -> list[str]:
         return format_store_result(result)
     if not get_manifests_event(result):
         return format_check_result(result)
-    from kubeproof.conformance.report.manifests import format_closing_notes, format_manifests_result
+    from kubeproof.conformance.report.manifests import format_closing_notes, format_manifests_result, format_patches
 
-    return format_manifests_result(result, verbose=True) + format_closing_notes([result], verbose=True)
+    return format_manifests_result(result) + format_closing_notes([result]) + format_patches([result])

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import difflib
 import errno
+import io
 import os
 import sys
 from collections import UserDict
@@ -20,6 +21,8 @@ import click
 
 from kubeproof.conformance.cli.command import point_to_manual
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
+from kubeproof.conformance.cli.progress import open_command_progress
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import COLOURED, make_printable
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams
@@ -65,10 +68,12 @@ def _run() -> int | None:
     try:
         code = cli.main(standalone_mode=False)
     except click.ClickException as error:
-        error.show()
+        usage = io.StringIO()
+        error.show(usage)
+        print_text(usage.getvalue().removesuffix("\n").split("\n"), sys.stderr)
         code = INVALID_USE
     except InvalidInput as error:
-        click.echo(f"Error: {make_printable(str(error))}", err=True)
+        print_text([f"Error: {make_printable(str(error))}"], sys.stderr)
         code = INVALID_USE
     except (click.Abort, KeyboardInterrupt):
         code = INTERRUPTED
@@ -127,6 +132,8 @@ class _Commands(click.Group):
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
         if args[0] not in self.commands and (close := difflib.get_close_matches(args[0], self.commands, 1)):
             ctx.fail(f"No such command {args[0]!r}. Did you mean {close[0]}?")
+        if not ctx.resilient_parsing:
+            ctx.with_resource(open_command_progress(args[0]))
         return super().resolve_command(ctx, args)
 
 

@@ -101,7 +101,7 @@ def manifests(
       kubectl get nodes,deploy,sts,ds,pods,pdb,svc,pvc,pv,sc -A -o yaml | kubeproof manifests - --event drain
       kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
     """
-    from kubeproof.conformance.report.manifests import format_closing_notes
+    from kubeproof.conformance.report.manifests import format_closing_notes, format_patches
     from kubeproof.conformance.scenarios.project import read_expectations, read_project
     from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
@@ -123,14 +123,10 @@ def manifests(
                 wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
             )
 
-    def generate_jobs() -> Iterator[Job]:
-        results = collect_results(wanted.subject, explore_events, Limits(report.time_limit, report.memory_limit))
-        yield from generate_event_jobs(results, wanted.subject, verbose=report.verbose)
-        if not report.as_json:
-            for line in format_closing_notes(results, report.verbose):
-                click.echo(line)
-
-    return report.run_jobs(generate_jobs())
+    found = collect_results(wanted.subject, explore_events, Limits(report.time_limit, report.memory_limit))
+    results = [report.print(job.run(Limits()), job.lines) for job in generate_event_jobs(found, wanted.subject)]
+    report.print_lines(format_closing_notes(results))
+    return report.end(results, format_patches(results))
 
 
 def collect_results(subject: str, check: Callable[[Limits], list[Result]], limits: Limits) -> list[Result]:
@@ -144,7 +140,7 @@ def collect_results(subject: str, check: Callable[[Limits], list[Result]], limit
         return [report_gap(subject, "manifests", Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))]
 
 
-def generate_event_jobs(results: Sequence[Result], subject: str | None, *, verbose: bool = False) -> Iterator[Job]:
+def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Iterator[Job]:
     """Yield a job that prints each result. Results name their application unless it is `subject`."""
     from kubeproof.conformance.report.causes import find_causes, find_obstacles
     from kubeproof.conformance.report.manifests import format_manifests_result
@@ -153,7 +149,7 @@ def generate_event_jobs(results: Sequence[Result], subject: str | None, *, verbo
     obstacles = find_obstacles(results)
 
     def format_event(result: Result) -> list[str]:
-        return format_manifests_result(result, verbose, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
+        return format_manifests_result(result, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
 
     for result in results:
         yield Job("manifests", result.subject, partial(lambda known, *_: known, result), format_event)

@@ -11,15 +11,18 @@ import json
 import os
 import re
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
-from kubeproof.conformance.report.results import ResultFormatter, format_result, make_printable
+from kubeproof.conformance.report.lines import format_omitted, select_brief
+from kubeproof.conformance.report.results import ResultFormatter, format_result
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.campaign import CampaignDetails, PlanViolation
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
@@ -29,6 +32,7 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import (
     AS_EXPECTED,
     list_property_ids,
@@ -42,19 +46,6 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.executor import Executor
 
 INTERNAL_ERROR = 4
-
-
-def format_row(*cells: tuple[object, int]) -> str:
-    """Return a line of a table from values and their widths. Texts are aligned to the left, and numbers to the right."""
-    texts = []
-    for value, width in cells:
-        if isinstance(value, str):
-            texts.append(make_printable(value).ljust(width))
-        elif value is None:
-            texts.append("-".rjust(width))
-        else:
-            texts.append(f"{value:,}".rjust(width))
-    return "  ".join(texts).rstrip()
 
 
 def locate_finding(result: Result, place: Place | None = None) -> tuple[str, int]:
@@ -186,6 +177,14 @@ def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]]
     yield from (Job(kind, subject, partial(result, number), lines) for number in range(1, len(found)))
 
 
+def count_inputs(subjects: Sequence[str]) -> Iterator[str]:
+    """Yield some inputs, and show in the progress line which of them is being checked."""
+    for number, subject in enumerate(subjects, 1):
+        if len(subjects) > 1:
+            show_position(f"input {number:,} of {len(subjects):,}")
+        yield subject
+
+
 ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]
 """The function that writes results in a format such as JUnit, and the open file."""
 
@@ -211,6 +210,8 @@ class Report:
     skipped: tuple[str, ...] = ()
     """The properties of the inputs that `--base` may skip. No result needs to have them."""
     verbose: bool = False
+    omitted: Counter[str] = field(default_factory=Counter)
+    """What the text has lacked so far without `verbose`. Copies of a report share it."""
 
     def check_all(
         self,
@@ -230,8 +231,8 @@ class Report:
             from kubeproof.conformance.scenarios.ahead import Ahead
 
             judged = Ahead(kind, judge, subjects, lambda: Limits(self.time_limit, self.memory_limit), executor)
-            return report.run_jobs(Job(kind, subject, lambda each, _: judged(each), lines) for subject in subjects)
-        return report.run_jobs(Job(kind, subject, judge, lines) for subject in subjects)
+            return report.run_jobs(Job(kind, subject, lambda each, _: judged(each), lines) for subject in count_inputs(subjects))
+        return report.run_jobs(Job(kind, subject, judge, lines) for subject in count_inputs(subjects))
 
     def run_jobs(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
         """Run one job after the other, print each result immediately, and return the exit code of them all.
@@ -244,10 +245,18 @@ class Report:
     def print(self, result: Result, lines: ResultFormatter = format_result) -> Result:
         """Print a result, and return it as printed."""
         result = self.complete(self.apply_requirements(result))
-        print(json.dumps(result.as_json()) if self.as_json else "\n".join(lines(result)), flush=True)
+        if self.as_json:
+            print(json.dumps(result.as_json()), flush=True)
+        else:
+            self.print_lines(lines(result))
         if result.kind != "manifests":
             self.annotate(result)
         return result
+
+    def print_lines(self, lines: Iterable[str]) -> None:
+        """Print text for people: all of it if `verbose`, and nothing with JSON."""
+        if not self.as_json:
+            print_text(lines if self.verbose else select_brief(lines, self.omitted))
 
     def apply_requirements(self, result: Result) -> Result:
         """Return the result as it is reported: it does not hold if it has checked less than is required."""
@@ -257,17 +266,25 @@ class Report:
         required = [translate_id(name, known) for name in self.required]
         return require_properties(result, [name for name in required if self.is_single or name in known])
 
-    def end(self, results: Sequence[Result]) -> int:
-        """Finish the output after all results, and return the exit code."""
+    def end(self, results: Sequence[Result], appendix: Iterable[str] = ()) -> int:
+        """Finish the output after all results, and return the exit code. The `appendix` is code to copy, so it comes last."""
         if not self.is_single:
             known = {name for result in results for name in list_property_ids(result)}
             required = [translate_id(name, known) for name in self.required if name not in self.skipped]
             results = [*results, *map(self.print, report_unmatched_requirements(required, results))]
+        self.print_lines([*self._advise_on_limits(results), *format_omitted(self.omitted), *appendix])
+        show_position("writing the results")
         self.annotate(*[result for result in results if result.kind == "manifests"])
         for write, file in self.files:
             write(file, results)
         has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
         return INTERNAL_ERROR if has_internal_error else exit_code(map(decide_ci_verdict, results))
+
+    def _advise_on_limits(self, results: Sequence[Result]) -> Iterator[str]:
+        limits = {"--time-limit": self.time_limit, "--memory-limit": self.memory_limit}
+        given = [option for option, limit in limits.items() if limit is not None]
+        if given and any(gap.kind is GapKind.LIMIT for result in results for gap in result.gaps):
+            yield f"next: the check is incomplete; run it again with a higher {' or '.join(given)}"
 
 
 def decide_ci_verdict(result: Result) -> Verdict:

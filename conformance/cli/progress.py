@@ -1,26 +1,52 @@
-"""Shows the progress of a long command in one line on stderr, which is overwritten and finally cleared.
+"""Opens the progress line (run/progress.py) for a command.
 
 Only a terminal gets it. In the log of a CI job, every update would stay.
 """
 
 from __future__ import annotations
 
-import sys
+import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 
+from kubeproof.conformance.run.progress import is_progress_shown, open_progress, show_progress
 from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line
+
+ACTIVITIES = {
+    "adapters": "installing libraries",
+    "bugs": "looking for bugs",
+    "check": "checking events",
+    "compare": "comparing steps",
+    "conform": "running tests",
+    "doctor": "looking for programs",
+    "explore": "exploring states",
+    "failover": "simulating failures",
+    "interaction": "running directives",
+    "manifests": "exploring workloads",
+    "operator": "testing the operator",
+    "prove": "proving properties",
+    "record": "recording events",
+    "replay": "replaying events",
+    "report": "checking events",
+    "schedule": "placing pods",
+    "simulate": "simulating a cluster",
+    "verify": "running checks",
+}
+"""What each command spends its time on. All others are reading files."""
+SERVERS = "serve", "envtest"
+"""These wait for clients, with which they share the terminal."""
+
+
+def open_command_progress(command: str) -> AbstractContextManager[None]:
+    """Return the context in which a command shows its progress."""
+    stream = get_unescaped_stderr()
+    if command in SERVERS or not stream or not stream.isatty() or os.environ.get("TERM") == "dumb":
+        return nullcontext()
+    return open_progress(ACTIVITIES.get(command, "reading files"), partial(rewrite_line, stream))
 
 
 @contextmanager
 def open_progress_line() -> Iterator[Callable[[str], None] | None]:
-    """Yield a function that replaces the text of the line, or None if stderr is not a terminal."""
-    if not sys.stderr.isatty():
-        yield None
-        return
-    show = partial(rewrite_line, get_unescaped_stderr())
-    try:
-        yield show
-    finally:
-        show("")
+    """Yield a function that replaces the text of the line, or None if there is no line."""
+    yield show_progress if is_progress_shown() else None

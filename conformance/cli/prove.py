@@ -1,7 +1,6 @@
 """`kubeproof prove`, which proves specifications with an SMT solver, and `kubeproof spec`, which prints or exports one.
 
-This module parses the options, and formats a table row for each property or mutant. A mutant is a deliberately broken protocol,
-which must violate a property. The proofs are run by proofs/.
+This module parses the options. The proofs are run by proofs/, and formatted by report/proofs.py.
 """
 
 from __future__ import annotations
@@ -12,24 +11,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-from msgspec import UNSET
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, json_option, print_listing
-from kubeproof.conformance.cli.output import Report, format_row
+from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
-from kubeproof.conformance.report.results import INDENT, format_verdict, make_printable
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
+from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.report.proofs import format_mutant, format_proof, format_strengthenings, summarize_proofs
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.properties import format_property_counts
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.proofs.work import Progress
     from kubeproof.conformance.workers.cluster import Cluster
-
-NAME_WIDTH = 44
 
 
 def _list_specification_names() -> tuple[str, ...]:
@@ -99,59 +94,15 @@ def prove(
     with open_progress_line() as show:
         hints = {} if update_hints and not mutants else load_hints(set(names) & {*catalogue.NAMES, *catalogue.LINKS})
         opinion = check_satisfiability if second_opinion else None
-        on_progress = ignore_progress if show is None else _make_counter(show)
+        on_progress = ignore_progress if show is None else _make_counter(show, "mutants" if mutants else "obligations")
         executor = cluster or make_local_executor(jobs or available_processors())
         how = ProofOptions(executor, hints, update_hints, opinion, on_progress, resumes=True)
         limits = Limits(report.time_limit, report.memory_limit)
         aliases = find_ids(property_ or "")
         pending = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
-        results = []
-        for result in pending:
-            if show is not None:
-                show("")
-            results.append(report.print(result, lambda each: lines(each, explain)))
-    if not report.as_json:
-        proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
-        for source in dict.fromkeys(proof.strengthening for proof in proofs if proof.strengthening):
-            click.echo(f"\n# These invariants were found and proven. Paste them into the file to keep the proof.\n{source}")
-        if catalogue.THEOREM in names and not (mutants or property_):
-            _print_theorem(results)
-    return report.end(results)
-
-
-def _list_specifications() -> Iterator[dict[str, str]]:
-    from kubeproof.models import catalogue
-
-    for name in catalogue.NAMES:
-        yield {"spec": name, "description": catalogue.load(name).sentence}
-
-
-def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
-    """Yield the properties and theorems that have a sentence. The others only serve their proofs."""
-    from kubeproof.conformance.proofs.work import load_specification
-
-    for name in names:
-        specification = load_specification(name)
-        for claims in (specification.properties, specification.theorems):
-            for id_, claim in claims.items():
-                if claim.sentence:
-                    yield {"spec": name, "property": id_, "description": claim.sentence}
-
-
-def _print_theorem(results: list[Result]) -> None:
-    """Print the theorem about the whole control plane, if all its parts, links and controls hold."""
-    from kubeproof.conformance.proofs.chain import draw_graph, list_links
-    from kubeproof.models import catalogue
-    from kubeproof.models.end_to_end import EXCEPTIONS
-
-    theorem = catalogue.load(catalogue.THEOREM)
-    names = {theorem.name, *(link.name for link in list_links(theorem))}
-    parts = [result for result in results if result.subject.partition(" ")[0] in names]
-    if parts and all(result.verdict is Verdict.HOLDS for result in parts):
-        click.echo("\n".join(["", f"Theorem. {theorem.sentence}", "", *draw_graph(theorem), "", "The named exceptions:"]))
-        for name in EXCEPTIONS:
-            click.echo(f"  {name}: {theorem.witnesses[name].sentence}")
-        click.echo()
+        results = [report.print(result, lambda each: lines(each, explain)) for result in pending]
+    report.print_lines(summarize_proofs(results, explain))
+    return report.end(results, format_strengthenings(results))
 
 
 @click.command(cls=Command, manual="proofs.md")
@@ -184,65 +135,28 @@ def spec(name: str, folder: Path | None, as_json: bool) -> int:
     elif as_json:
         click.echo(json.dumps(outline_specification(load_specification(name))))
     else:
-        click.echo("\n".join(describe_specification(load_specification(name))))
+        print_text("\n".join(describe_specification(load_specification(name))).split("\n"))
     return 0
 
 
-def _make_counter(show: Callable[[str], None]) -> Progress:
-    return lambda done, total: show(f"{done:,} of {total:,}")
+def _make_counter(show: Callable[[str], None], noun: str) -> Progress:
+    return lambda done, total: show(f"{done:,} of {total:,} {noun}")
 
 
-def format_proof(result: Result, explain: bool) -> list[str]:
-    """Return a property with its obligations and the solver's time. With `explain`, add its sentence and dependencies."""
-    details = result.details
-    if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
-        return [f"{format_verdict(result.verdict)}  {make_printable(result.message)}"]
-    counts = [(details.obligations, 6), ("obligations", 0), (details.proved, 6), ("proved", 0)]
-    if details.steps is not UNSET:  # A run has refuted it.
-        counts = [(details.steps, 6), ("steps      ", 0), ("", 6), ("      ", 0)]
-    confirmed = "" if details.confirmed is UNSET else f"{details.confirmed:,} confirmed"
-    cells = format_row(
-        (result.subject, NAME_WIDTH), *counts, (format_property_counts(result), 0), (f"{result.seconds:6.1f} s  {confirmed}", 0)
-    )
-    lines = [f"{format_verdict(result.verdict)}  {cells}", *_format_failure(result)]
-    if explain:
-        lines += [INDENT + line for line in _explain_proof(details)]
-    elif details.hypotheses:
-        lines.append(f"{INDENT}hypotheses: {', '.join(make_printable(each.name) for each in details.hypotheses)}")
-    return lines
+def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
+    """Yield the properties and theorems that have a sentence. The others only serve their proofs."""
+    from kubeproof.conformance.proofs.work import load_specification
+
+    for name in names:
+        specification = load_specification(name)
+        for claims in (specification.properties, specification.theorems):
+            for id_, claim in claims.items():
+                if claim.sentence:
+                    yield {"spec": name, "property": id_, "description": claim.sentence}
 
 
-def _explain_proof(details: ProofDetails) -> Iterator[str]:
-    if details.sentence:
-        yield details.sentence
-    if details.source:
-        # The prover sets the strength, and never gets a custom property that a run has refuted.
-        strength = f"; strength: {details.strength}" if details.strength else ""
-        yield f"source: {details.source}{strength}"
-    named = {each.sentence: each.name for each in details.hypotheses or ()}
-    for assumption in dict.fromkeys([*named, *(details.assumes or ())]):
-        yield f"assumes: {assumption}" + (f" (hypothesis {named[assumption]})" if assumption in named else "")
-    if details.links:
-        yield f"links: {', '.join(details.links)}"
-    if details.rests_on:
-        yield f"rests on: {', '.join(details.rests_on)}"
-    for obligation in details.outside_epr or ():
-        yield f"outside EPR: {obligation}"
+def _list_specifications() -> Iterator[dict[str, str]]:
+    from kubeproof.models import catalogue
 
-
-def format_mutant(result: Result, explain: bool) -> list[str]:
-    """Return an incorrect protocol and the property that it violates. With `explain`, add the reason."""
-    details = result.get_details(MutantDetails)
-    outcome = "as expected" if result.verdict is details.expected else "NOT AS EXPECTED"
-    cells = format_row((result.subject, 56), (result.property or "nothing breaks", 30))
-    lines = [f"{format_verdict(result.verdict)}  {cells}  {outcome}", *_format_failure(result, explain)]
-    if explain and details.sentence:
-        lines.append(INDENT + details.sentence)
-    return lines
-
-
-def _format_failure(result: Result, show_picture: bool = True) -> list[str]:
-    lines = [f"{INDENT}{make_printable(result.message)}"] if result.message else []
-    if show_picture and result.verdict is not Verdict.HOLDS:
-        lines += [INDENT + line for line in result.get_details(SolverDetails).picture or ()]
-    return lines
+    for name in catalogue.NAMES:
+        yield {"spec": name, "description": catalogue.load(name).sentence}

@@ -17,6 +17,7 @@ from kubeproof.conformance.cli.command import Command, Option, point_to_manual
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import make_list_option
 from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.run.progress import hide_progress
 
 if TYPE_CHECKING:
     from kubeproof.conformance.record.etcd.endpoint import Security
@@ -30,7 +31,8 @@ def make_security(cacert: str | None, cert: str | None, key: str | None, user: s
     from kubeproof.conformance.record.etcd.endpoint import Security
 
     if user and ":" not in user:
-        user += ":" + click.prompt("Password", hide_input=True, err=True)
+        with hide_progress():
+            user += ":" + click.prompt("Password", hide_input=True, err=True)
     return Security(cacert, cert, key, User(*user.split(":", 1)) if user else None)
 
 

@@ -1,7 +1,7 @@
 """`kubeproof schedule`: predicts on which node a pod would run, and explains why not on the others.
 
 It runs the reference scheduler on a saved dump of a cluster, so a Pending pod can be debugged without access to that cluster.
-This module has the options; schedule/ makes the decision and its table.
+This module has the options; schedule/ makes the decision.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import click
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import add_common_options, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import format_result, make_printable
+from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
@@ -66,12 +66,12 @@ def schedule(
       kubectl get nodes,pods -A -o json | kubeproof schedule --cluster - --pod web.yaml
       kubeproof schedule --cluster nodes.yaml pods.yaml --pod default/web
     """
+    from kubeproof.conformance.report.placement import format_table
     from kubeproof.conformance.schedule.placement import place
-    from kubeproof.conformance.schedule.table import format_table
 
     def format_placement(result: Result) -> list[str]:
         rows = format_table(result.details) if isinstance(result.details, PlacementDetails) else []
-        return [*format_result(result), *map(make_printable, rows)]
+        return [*format_result(result), *rows]
 
     def place_pod(wanted: str, limits: Limits) -> Result:
         return place([*first, *more], wanted, config, limits, plugins, without_bugs=without_bugs, release=release or MIXED)

@@ -12,6 +12,8 @@ from __future__ import annotations
 
 import gc
 import os
+import sys
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -27,6 +29,8 @@ from click.core import ParameterSource
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import make_list_option, release_option
+from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.results import format_check_result, make_printable
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.extras import format_install_command
@@ -315,7 +319,7 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
         if Path(result.subject).is_relative_to(folder):
             result = replace(result, subject="the recorded Run")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
-        click.echo("\n".join(format_check_result(result)), err=True)
+        print_text(select_brief(format_check_result(result), Counter()), sys.stderr)
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     return ended.code or exit_code([result.verdict])

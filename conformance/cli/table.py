@@ -1,36 +1,38 @@
-"""Prints plain-text tables, such as those of `kubeproof doctor` and `explore --list`.
-
-On a terminal, the widest columns are wrapped until the table fits. In a pipe each row stays one line, so that grep works.
-"""
+"""Prints text and tables for people. They are fitted into a terminal, and left as they are in a pipe."""
 
 from __future__ import annotations
 
-import shutil
+import os
 import sys
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import zip_longest
-from textwrap import wrap
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from typing import TextIO
 
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import fit
+from kubeproof.conformance.report.tables import tabulate
 
-GAP = "  "
+COLUMNS = 80
+"""The width of a terminal that does not tell its own."""
+
+
+def print_text(lines: Iterable[str], stream: TextIO | None = None) -> None:
+    """Print lines, by default to standard output."""
+    stream = stream or sys.stdout
+    if stream and stream.isatty():
+        lines = fit(lines, _measure_width(stream))
+    print("".join(f"{line}\n" for line in lines), end="", file=stream, flush=True)
 
 
 def print_table(rows: Iterable[Sequence[str]]) -> None:
-    """Print a table. On a narrow terminal, cells have several lines; otherwise each row is one line."""
-    width = shutil.get_terminal_size().columns if sys.stdout.isatty() else sys.maxsize
-    print(*format_table([[*map(make_printable, cells)] for cells in rows], width), sep="\n", flush=True)
+    """Print a list whose entries have several columns."""
+    print_text(tabulate(rows))
 
 
-def format_table(rows: Sequence[Sequence[str]], width: int) -> Iterator[str]:
-    """Yield the lines of a table. The widest columns are narrowed until it fits."""
-    widths = [max(1, *map(len, column)) for column in zip_longest(*rows, fillvalue="")]
-    while sum(widths) + len(GAP) * (len(widths) - 1) > width and max(widths) > 1:
-        widths[widths.index(max(widths))] -= 1
-    for cells in rows:
-        for parts in zip_longest(*map(_wrap, cells, widths), fillvalue=""):
-            yield GAP.join(map(str.ljust, parts, widths)).rstrip()
-
-
-def _wrap(cell: str, width: int) -> list[str]:
-    return [cell] if len(cell) <= width else wrap(cell, width)
+def _measure_width(terminal: TextIO) -> int:
+    """Do what shutil.get_terminal_size does, which knows only standard output."""
+    with suppress(KeyError, ValueError):
+        if (columns := int(os.environ["COLUMNS"])) > 0:
+            return columns
+    with suppress(OSError):
+        return os.get_terminal_size(terminal.fileno()).columns or COLUMNS
+    return COLUMNS

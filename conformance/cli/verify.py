@@ -33,9 +33,10 @@ from kubeproof.conformance.cli.options import (
     release_option,
 )
 from kubeproof.conformance.cli.output import Job, Report, split_job
-from kubeproof.conformance.cli.prove import format_proof
 from kubeproof.conformance.cli.replay import check_replay
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.report.proofs import format_proof
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -209,13 +210,12 @@ def _check_manifests(
 
 def _generate_manifest_jobs(pending: Iterable[Result], *, has_notes: bool) -> Iterator[Job]:
     """Yield a job for each result, once all are known: they share causes and assumptions."""
-    from kubeproof.conformance.report.manifests import format_closing_notes
+    from kubeproof.conformance.report.manifests import format_closing_notes, format_patches
 
     results = [*pending]
-    yield from generate_event_jobs(results, None, verbose=True)
+    yield from generate_event_jobs(results, None)
     if has_notes:
-        for line in format_closing_notes(results, verbose=True):
-            click.echo(line)
+        print_text([*format_closing_notes(results), *format_patches(results)])
 
 
 def _generate_proof_jobs(project: Project, folder: Path) -> Iterator[Job]:

@@ -9,38 +9,21 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TextIO
 
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
 from kubeproof.conformance.run.limits import resident_mb
-from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line
-
-EVERY_S = 0.2
+from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 
 
 @contextmanager
-def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploration], None] | None]:
-    """Show states, rate, depth, memory and an estimate in one line, which is rewritten in place and cleared at the end.
-
-    Yields None if the stream, by default standard error, is not a terminal.
-    """
-    stream = stream or get_unescaped_stderr()
-    if not stream.isatty():
-        yield None
-        return
-    started = last = time.monotonic()
+def progress_line() -> Iterator[Callable[[Exploration], None] | None]:
+    """Yield a function that shows states, rate, depth, memory and an estimate, or None if there is no progress line."""
+    started = time.perf_counter()
 
     def show(exploration: Exploration) -> None:
-        nonlocal last
-        now = time.monotonic()
-        if now - last >= EVERY_S:
-            last = now
-            rewrite_line(stream, format_progress(exploration.statistics, now - started))
+        show_progress(format_progress(exploration.statistics, time.perf_counter() - started))
 
-    try:
-        yield show
-    finally:
-        rewrite_line(stream, "")
+    yield show if is_progress_shown() else None
 
 
 def format_progress(statistics: Statistics, seconds: float) -> str:

@@ -64,7 +64,7 @@ def list_hazards(plane: Plane, objects: Iterable[Json], story: Story) -> Iterato
     for workload, kind in kinds.items():
         for id_, causes in table[workload].items():
             if fault := next((cause for cause in causes if cause in faults), None):
-                command = f"kubeproof explore failover --release {plane.release} --set workload={workload} fault={fault}"
+                command = f"kubeproof explore failover -v --release {plane.release} --set workload={workload} fault={fault}"
                 yield FailoverHazard(id_, kind, HAZARDS[id_].sentence, HAZARDS[id_].prevention, command)
 
 

@@ -38,6 +38,7 @@ from kubeproof.conformance.run.details.failover import Excess, FailoverDetails, 
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
@@ -82,6 +83,7 @@ def check_failover(
         checker = Checker(question, seeds, limits)
         failures = question.list_failures(faults)
         for failure in failures:
+            show_progress(f"failure {len(results) + 1} of {len(failures)}, {failure.name}")
             limits.check()
             results.append(checker.check(subject, failure))
     except LimitReached as limit:

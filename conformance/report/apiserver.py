@@ -7,9 +7,13 @@ server. A known hazard gets only a sentence in the terminal, since every run on 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
-from kubeproof.conformance.report.results import INDENT, format_result, make_printable
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails, LaneStep, ShrunkViolation
+from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
+from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 STEPS_MAX = 40
@@ -20,18 +24,14 @@ def format_api_server_result(result: Result) -> list[str]:
     """Return the result for people."""
     if not isinstance(result.details, ApiServerDetails) or not result.details.requests:
         return format_result(result)
-    return [*format_guarantees(result.details, draws_hazards=False), "", *format_result(result)]
+    return [*format_result(result), *format_guarantees(result.details, draws_hazards=False)]
 
 
 def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list[str]:
     """Return the table, what was tested, and the examples."""
-    width = max(len(row.id) for row in details.guarantees)
-    lines = [f"{'verdict':8}  {'guarantee':{width}}  comparisons"]
-    for row in details.guarantees:
-        is_violated = row.verdict == Verdict.VIOLATED
-        verdict = row.verdict.upper() if is_violated else row.verdict
-        remark = row.sentence if is_violated else row.message
-        lines.append(f"{verdict:8}  {row.id:{width}}  {row.comparisons:11,}  {remark}".rstrip())
+    others = [row for row in details.guarantees if row.verdict != Verdict.HOLDS]
+    count = len(details.guarantees) - len(others)
+    lines = abridge(_tabulate_guarantees(details.guarantees), _tabulate_guarantees(others), "kept guarantee", count)
     facts = {
         "version": details.version,
         "etcd": details.etcd_version,
@@ -41,14 +41,28 @@ def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list
         "seed": str(details.seed),
         "whole Runs": ", ".join(details.runs),
     }
-    lines += ["", *(f"{name}: {text}" for name, text in facts.items() if text)]
+    lines += detail(["", *(f"{name}: {text}" for name, text in facts.items() if text)])
+    hazards = []
     for hazard in details.hazards:
-        lines += ["", f"hazard    {hazard.id} ({', '.join(hazard.resources)})", f"{INDENT}{hazard.effect}"]
+        hazards += ["", f"hazard    {hazard.id} ({', '.join(hazard.resources)})", f"{INDENT}{hazard.effect}"]
         if draws_hazards:
-            lines += _format_example(hazard)
+            hazards += _format_example(hazard)
+    lines += abridge(hazards, tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards))
     for violation in details.violations:
         lines += ["", f"VIOLATED  {violation.id}", *_format_example(violation)]
-    return [*map(make_printable, lines)]
+    return indent(lines, "")
+
+
+def _tabulate_guarantees(guarantees: Sequence[Guarantee]) -> list[str]:
+    if not guarantees:
+        return []
+    rows = [("verdict", "guarantee", "comparisons", "")]
+    for row in guarantees:
+        if row.verdict == Verdict.VIOLATED:
+            rows.append((row.verdict.upper(), row.id, f"{row.comparisons:,}", row.sentence))
+        else:
+            rows.append((row.verdict, row.id, f"{row.comparisons:,}", row.message))
+    return tabulate(rows, right={2})
 
 
 def _format_example(example: ShrunkViolation) -> Iterator[str]:
@@ -79,6 +93,7 @@ def draw_lanes(steps: Sequence[LaneStep]) -> Iterator[str]:
             left = columns[clients.index(step.client)]
             shaft = "-" * (right - left - 2)
             mark = f"o{shaft}>|" if step.kind == "request" else f"|<{shaft}o"
-        yield f"{step.time_ms:8.0f}  {idle[:left]}{mark}{idle[right + 1 :]}  {step.what}"
+        lines = [f"{step.time_ms:8.0f}  {idle[:left]}{mark}{idle[right + 1 :]}  {step.what}"]
         if step.note:
-            yield f"{INDENT}{idle}    ^ {step.note}"
+            lines.append(f"{INDENT}{idle}    ^ {step.note}")
+        yield from (set_layout(line, partial(wrap, line, hanging=len(INDENT + idle) + 4)) for line in lines)

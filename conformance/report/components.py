@@ -10,24 +10,28 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import structs
 
-from kubeproof.conformance.report.operators import ITEMS_MAX, count_tests, format_operator_result, label_lines, truncate_lines
-from kubeproof.conformance.report.results import INDENT, make_printable
+from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_whole
+from kubeproof.conformance.report.operators import count_tests, format_operator_result, label_lines
+from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow, KnownHazard
 from kubeproof.conformance.run.verdict import Result
 
 
 def format_component_result(result: Result) -> list[str]:
-    """Return the result for people. `--json` and `--report` have everything that is cut here."""
+    """Return the result for people."""
     details = result.details
     lines = []
     if isinstance(details, ComponentDetails) and details.table:
         if details.version:
             lines += label_lines("version", [details.version])
-        lines += label_lines("tests", _format_table(details.table))
-        for hazard in details.hazards:
-            lines += label_lines("hazard", [*_describe_hazard(hazard)])
-        lines += label_lines("differs", truncate_lines([difference.message for difference in details.differences], ITEMS_MAX))
-    return [*format_operator_result(result), *(f"{INDENT}{make_printable(line)}" for line in lines)]
+        table = tabulate_faults(details.table)
+        lines += tabulate(table, heads=1, right=range(1, len(table[0])))
+        effects = tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards)
+        examples = [line for hazard in details.hazards for line in _describe_hazard(hazard)]
+        lines += abridge(examples, effects, "replay command", len(details.hazards))
+        lines += detail(label_lines("differs", [difference.message for difference in details.differences]), "difference")
+    return [*format_operator_result(result), *indent(lines)]
 
 
 def tabulate_faults(rows: Sequence[FaultRow]) -> list[Sequence[str]]:
@@ -35,20 +39,10 @@ def tabulate_faults(rows: Sequence[FaultRow]) -> list[Sequence[str]]:
     return [FaultRow.__struct_fields__, *([*map(str, structs.astuple(row))] for row in rows)]
 
 
-def _format_table(rows: Sequence[FaultRow]) -> list[str]:
-    table = tabulate_faults(rows)
-    width = max(len(row.fault) for row in rows)
-    lines = []
-    for fault, *counts in table:
-        aligned = [count.rjust(len(head)) for count, head in zip(counts, table[0][1:], strict=True)]
-        lines.append("  ".join([fault.ljust(width), *aligned]))
-    return lines
-
-
 def _describe_hazard(hazard: KnownHazard) -> Iterator[str]:
     example = f"such as if {hazard.fault}" if hazard.fault else "even without a fault"
-    yield f"{hazard.id}: {hazard.effect}"
-    yield f"  {count_tests(hazard.faults)}, {example}"
+    yield f"hazard:   {hazard.id}: {hazard.effect}"
+    yield f"{INDENT}  {count_tests(hazard.faults)}, {example}"
     if hazard.see:
-        yield f"  see {hazard.see}"
-    yield f"  {hazard.replay}"
+        yield f"{INDENT}  see {hazard.see}"
+    yield keep_whole(f"{INDENT}  {hazard.replay}")

@@ -7,60 +7,89 @@ that the system allows, each with the steps that reach it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Iterator, Mapping, Sequence
 
-from msgspec import UNSET
-
-from kubeproof.conformance.report.hazards import explain_hazard, summarize_hazards
-from kubeproof.conformance.report.results import INDENT, format_result, make_printable
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
-from kubeproof.conformance.run.properties import list_outside
+from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards, summarize_hazards, tabulate_hazards
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
+from kubeproof.conformance.report.results import (
+    format_findings,
+    format_heading,
+    format_result,
+    format_unchecked,
+    format_verdict,
+    make_printable,
+)
+from kubeproof.conformance.run.details.exploration import (
+    BugDetails,
+    ExplorationDetails,
+    ExploredHazard,
+    RefinementCounts,
+    SearchBound,
+)
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 
-def format_exploration(result: Result, *, verbose: bool = False) -> list[str]:
-    """Return the lines of a result. With `verbose`, they include the statistics of the search."""
+def format_exploration(result: Result) -> list[str]:
+    """Return the lines of a result."""
     details = ExplorationDetails() | result.details  # An input that cannot be read has only the common fields.
-    if not verbose:
-        _remove_statistics(details)
-    lines = format_result(replace(result, details=details))
-    if summary := summarize_hazards(result):
-        lines[0] += f"  {make_printable(summary)}"
-    if details.prevention:
-        lines.append(f"{INDENT}prevented by: {make_printable(details.prevention)}")
+    lines = format_findings(result)
     for spec, counts in (details.refines or {}).items():
-        lines.append(INDENT + _format_refinement(spec, counts))
-    for id_, why in list_outside(result).items():
-        lines.append(f"{INDENT}not checked: {make_printable(id_)}: {make_printable(why)}")
+        refinement = [_format_refinement(spec, counts)]
+        lines += refinement if counts.refused else detail(refinement, "refinement check")
+    lines += format_unchecked(result)
     is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
     if result.verdict is Verdict.VIOLATED and details.as_expected is False and is_scenario:
         which = f" ({details.expected_property})" if details.expected_property else ""
-        lines.append(f"{INDENT}expected: {details.expected}{which}")
+        lines.append(f"expected: {details.expected}{which}")
+    bounds = _format_bounds(details.bounds or {})
     if not details.counterexample:
-        lines += [*_format_hazards(details), *_format_bounds(details.bounds or {}), *_format_statistics(details)]
+        lines += _format_reachable(list_reachable_hazards(result))
+        lines += detail(_format_unreached(details), "unreached hazard")
+        lines += detail([*bounds, *_format_statistics(details)])
     elif details.needs_all_steps:
-        lines += _format_bounds(details.bounds or {})
-    return lines
+        lines += bounds
+    return [*format_heading(result, summarize_hazards(result)), *indent(lines)]
 
 
-def _remove_statistics(details: ExplorationDetails) -> None:
-    """Unset the fields that describe the search, and not the system."""
-    details.generated = details.depth = details.outside = details.ends = details.local_steps = UNSET
-    details.events = details.never = details.collision_probability = UNSET
+def format_bug(result: Result, *, has_steps: bool = True) -> list[str]:
+    """Return whether a documented bug was found, and how. With `has_steps`, its counterexample is printed by default."""
+    details = result.details
+    if not isinstance(details, BugDetails):
+        return format_result(result)
+    outcome = result.message
+    if result.verdict is Verdict.HOLDS:
+        outcome = f"found when injected ({result.property}), and nothing without it"
+    figures = f"{details.reference}, {details.states:,} states, {result.seconds:.1f} s"
+    row = make_printable(f"{result.subject}  ({figures})  {outcome}")
+    steps = []
+    if details.replay:
+        steps = [f"with the bug: {details.violation}", *details.story, keep_whole(f"replay: {details.replay}")]
+    return [f"{format_verdict(result.verdict)}  {row}", *indent(steps if has_steps else detail(steps, "counterexample", 1))]
 
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:
     if details.events:
-        yield INDENT + "events: " + ", ".join(f"{name} {count:,}" for name, count in details.events.items())
+        yield "events: " + ", ".join(f"{name} {count:,}" for name, count in details.events.items())
     if details.never:
-        yield f"{INDENT}never under these bounds: {', '.join(details.never)}"
+        yield f"never under these bounds: {', '.join(details.never)}"
     if details.collision_probability:
-        yield f"{INDENT}probability that a state was missed: at most {details.collision_probability:.1e}"
+        yield f"probability that a state was missed: at most {details.collision_probability:.1e}"
 
 
-def _format_hazards(details: ExplorationDetails) -> Iterator[str]:
-    """Yield the steps to each reachable hazard, and for each other one how much its absence means."""
+def _format_reachable(hazards: Sequence[ExploredHazard]) -> list[str]:
+    """Return the steps to each hazard. By default, a table says only what can happen and what prevents it."""
+    lines = []
+    rows = []
+    for hazard in hazards:
+        lines.append(f"can happen after {format_step_count(len(hazard.steps or ()))}: {hazard.sentence}")
+        lines += indent(explain_hazard(hazard), "  ")
+        prevention = f" Prevented by: {hazard.prevention}" if hazard.prevention else ""
+        rows.append((hazard.id, hazard.sentence + prevention))
+    return abridge(lines, tabulate_hazards(rows), "step-by-step example", len(hazards))
+
+
+def _format_unreached(details: ExplorationDetails) -> Iterator[str]:
+    """Yield for each hazard that was not reached how much its absence means."""
     if not details.complete:
         absence = "not reached so far"
     elif details.bounds:
@@ -70,10 +99,7 @@ def _format_hazards(details: ExplorationDetails) -> Iterator[str]:
         absence = "cannot happen"
     for hazard in details.observable or ():
         if hazard.steps is None:
-            yield f"{INDENT}{absence}: {make_printable(hazard.id)}"
-        else:
-            yield f"{INDENT}can happen after {format_step_count(len(hazard.steps))}: {hazard.sentence}"
-            yield from (f"{INDENT}  {make_printable(line)}" for line in explain_hazard(hazard))
+            yield f"{absence}: {make_printable(hazard.id)}"
 
 
 def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
@@ -86,7 +112,7 @@ def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
         ways.append(f"use --set {' '.join(sizes)}")
     if others := [name for name, bound in bounds.items() if not bound.is_size]:
         ways.append(f"raise {', '.join(others)} in the model")
-    return [INDENT + make_printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
+    return [make_printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
 
 
 def _format_refinement(spec: str, counts: RefinementCounts) -> str:

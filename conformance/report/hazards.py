@@ -6,8 +6,10 @@ violation, so the verdict stays `holds`. Every report therefore has to mention t
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
+from kubeproof.conformance.report.lines import keep_whole
+from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.verdict import Result
 
@@ -32,13 +34,18 @@ def summarize_hazards(result: Result) -> str:
     return f"{summary}: {', '.join(names)}" if names else summary
 
 
+def tabulate_hazards(effects: Iterable[tuple[str, str]]) -> list[str]:
+    """Return a table of hazards from their ids and what they do."""
+    return tabulate([("hazard", "can happen; no violation unless you --forbid it"), *effects])
+
+
 def explain_hazard(hazard: ExploredHazard) -> list[str]:
     """Return the steps that lead to a hazard, what prevents it, and the command that replays it."""
     lines = list(hazard.steps or ())
     if hazard.prevention:
         lines.append(f"prevented by: {hazard.prevention}")
     if hazard.replay:
-        lines.append(f"replay: {hazard.replay}")
+        lines.append(keep_whole(f"replay: {hazard.replay}"))
     return lines
 
 

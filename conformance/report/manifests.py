@@ -11,7 +11,8 @@ import shlex
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.report.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles
-from kubeproof.conformance.report.results import INDENT, format_title, format_verdict, make_printable
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_whole, set_layout, wrap
+from kubeproof.conformance.report.results import format_title, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -25,12 +26,11 @@ STEPS_MAX = 16
 BRIEF_STEPS_MAX = 6
 REMARKS_MAX = 8
 BRIEF_REMARKS_MAX = 2
-"""So many of each kind keep the summary of a pull request on one screen."""
+"""So many of each kind keep the default output on one screen."""
 
 
 def format_manifests_result(
     result: Result,
-    verbose: bool = False,
     *,
     is_named: bool = False,
     causes: Sequence[Cause] | None = None,
@@ -49,20 +49,22 @@ def format_manifests_result(
     title = f"{format_verdict(result.verdict)}  {make_printable(format_title(result) if is_named else details.event)}"
     if violated or held:
         title += make_printable(f": {', '.join(violated or held)}")
-    reasons = _format_reasons(result, () if verbose else obstacles)
-    lines = [reasons] if result.verdict is Verdict.UNKNOWN else []
-    if verbose:
-        lines += [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
-    elif details.violations:
-        lines += _format_event_causes(result, find_causes([result]) if causes is None else causes)
-    if verbose:
-        lines += [f"not checked: {text}" for text in _explain_unchecked(details)]
-    lines += [f"accepted: {each.property}: {each.message} ({each.reason})" for each in details.accepted_violations]
+    lines = _explain_gaps(result, obstacles) if result.verdict is Verdict.UNKNOWN else []
+    if details.violations:
+        incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
+        lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
+    lines += detail([f"not checked: {text}" for text in _explain_unchecked(details)])
+    accepted = [f"accepted: {each.property}: {each.message} ({each.reason})" for each in details.accepted_violations]
+    lines += detail(accepted, "accepted violation")
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
         if undecided:
-            lines.append(f"unknown: {join_with_and(undecided)}: {reasons}")
-    return [f"{title}  ({figures})", *[INDENT + make_printable(line) for line in lines]]
+            lines += _explain_gaps(result, obstacles, f"unknown: {join_with_and(undecided)}: ")
+    return [f"{title}  ({figures})", *indent(lines)]
+
+
+def _explain_gaps(result: Result, obstacles: Sequence[Obstacle], label: str = "") -> list[str]:
+    return abridge([label + _format_reasons(result, ())], [label + _format_reasons(result, obstacles)])
 
 
 def format_failures(results: Sequence[Result]) -> list[str]:
@@ -72,7 +74,7 @@ def format_failures(results: Sequence[Result]) -> list[str]:
     for cause in causes:
         lines.append(f"{format_verdict(cause.first.result.verdict)}  {make_printable(cause.first.result.subject)}")
         body = _format_cause(cause, is_told=len(causes) == 1, has_events=True, steps_max=BRIEF_STEPS_MAX)
-        lines += [INDENT + make_printable(line) for line in body]
+        lines += indent(body)
     for obstacle in find_obstacles(results):
         title = _name_applications([result.subject for result in obstacle.results])
         if obstacle.events:
@@ -96,36 +98,41 @@ def _name_other(other: Result, result: Result) -> str:
     return other.get_details(ManifestsDetails).event if other.subject == result.subject else format_title(other)
 
 
-def format_closing_notes(results: Sequence[Result], verbose: bool = False, *, is_brief: bool = False) -> list[str]:
-    """Return what follows the verdicts of all events: notes, assumptions, what is not modelled, and the patches."""
-    notes = _collect_remarks(results, lambda event: event.notes)
-    assumptions = _collect_remarks(results, lambda event: event.assumptions_made)
-    omitted = _collect_remarks(results, lambda event: event.not_modelled)
+def format_closing_notes(results: Sequence[Result]) -> list[str]:
+    """Return what follows the verdicts of all events: what was not checked, notes, assumptions, and what is not modelled."""
     releases = _collect_remarks(results, lambda event: [f"Kubernetes {event.release} (--release)"] if event.release else [])
-    causes = find_causes(results)
-    if is_brief:  # The line of the group has named the release, and the properties that were not checked.
-        unchecked = _collect_remarks(results, _explain_unchecked)
-        lines = _format_remarks("Not checked", unchecked, REMARKS_MAX)
-        for title, remarks in ("Notes", notes), ("Assumptions", assumptions), ("Not modelled", omitted):
-            lines += _format_remarks(title, remarks, BRIEF_REMARKS_MAX)
-        lines[1:] = filter(None, lines[1:])
-        violations = [cause.first.violation for cause in causes[:1]]
-    else:
-        lines = _format_remarks("Notes", notes if verbose else _truncate(notes))
-        lines += _format_remarks("Assumptions", assumptions + releases)
-        lines += _format_remarks("Not modelled", omitted)
-        violations = [symptom.violation for cause in causes for symptoms in cause.workloads for symptom in symptoms]
-    suggestions: list[Suggestion] = []
-    for violation in violations:
-        if violation.suggestions:
-            suggestions += violation.suggestions if verbose else violation.suggestions[:1]
+    assumptions = _collect_remarks(results, lambda event: event.assumptions_made)
+    return [
+        *_format_remarks("Not checked", _collect_remarks(results, _explain_unchecked), "more unchecked property"),
+        *_format_remarks("Notes", _collect_remarks(results, lambda event: event.notes), "more note"),
+        *_format_remarks("Assumptions", assumptions + releases, "more assumption"),
+        *_format_remarks("Not modelled", _collect_remarks(results, lambda event: event.not_modelled), "more unmodelled part"),
+    ]
+
+
+def format_patches(results: Sequence[Result], *, is_brief: bool = False) -> list[str]:
+    """Return the patches. By default each violation has only its best one, and if `is_brief`, only the first violation."""
+    violations = [symptom.violation for cause in find_causes(results) for symptoms in cause.workloads for symptom in symptoms]
+    every = [suggestion for violation in violations for suggestion in violation.suggestions or ()]
+    if is_brief:
+        del violations[1:]
+    best = [violation.suggestions[0] for violation in violations if violation.suggestions]
+    return abridge(_format_suggestions(every), _format_suggestions(best))
+
+
+def _format_suggestions(suggestions: Sequence[Suggestion]) -> Iterator[str]:
     patches = {_get_change(each): _describe_suggestion(each) for each in suggestions if each.patch}
     if patches:
-        lines += ["", "What to change (each was explored on its own: it fixes its violation, and causes no other):"]
+        yield from ("", "What to change (each was explored on its own: it fixes its violation, and causes no other):")
     # Patches are not indented, so that they can be pasted into a manifest, or saved for kustomize and `kubectl patch`.
     for patch, what in patches.items():
-        lines += ["---", f"# {make_printable(what)}", *map(make_printable, patch.splitlines())]
-    return lines
+        yield "---"
+        yield _format_comment(make_printable(what))
+        yield from map(keep_whole, patch.splitlines())
+
+
+def _format_comment(text: str) -> str:
+    return set_layout(f"# {text}", lambda width: [f"# {row}" for row in wrap(text, width - 2, hanging=0)])
 
 
 def _explain_unchecked(event: ManifestsDetails) -> list[str]:
@@ -150,12 +157,13 @@ def _name_applications(subjects: Sequence[str]) -> str:
     return join_with_and([first, *others] if len(others) < 2 else [first, format_count(len(others), "other")])
 
 
-def _format_remarks(title: str, remarks: Sequence[str], count_max: int | None = None) -> list[str]:
+def _format_remarks(title: str, remarks: Sequence[str], noun: str) -> list[str]:
     if not remarks:
         return []
-    if count_max and len(remarks) > count_max:
-        title += f" ({len(remarks) - count_max} more with --verbose)"
-    return ["", f"{title}:", *[f"  - {make_printable(remark)}" for remark in remarks[:count_max]]]
+    texts = [*map(make_printable, remarks)]
+    first = [text.removesuffix(".") for text in texts[:BRIEF_REMARKS_MAX]]
+    lines = ["", f"{title}:", *[f"  - {text}" for text in texts]]
+    return abridge(lines, [f"{title}: {'; '.join(first)}"], noun, len(texts) - len(first))
 
 
 def _truncate(texts: list[str]) -> list[str]:
@@ -206,12 +214,12 @@ def _format_cause(cause: Cause, *, is_told: bool, has_events: bool = False, step
     if is_told:
         body += [*map(_format_place, first.places), *_format_steps(first, steps_max), *_format_fixes(cause.violations)]
         if first.counterexample:
-            body.append(f"replay: kubeproof replay {shlex.quote(first.counterexample)}")
+            body.append(keep_whole(f"replay: kubeproof replay {shlex.quote(first.counterexample)}"))
     else:
         body += [*map(_format_place, first.places[:1]), *_format_fixes(cause.violations)[:1]]
     if others := list_other_workloads(cause):
         body += ["likewise:", *[f"  {other}" for other in others]]
-    yield from (f"  {line}" for line in body)
+    yield from indent(body, "  ")
 
 
 def list_other_workloads(cause: Cause) -> list[str]:

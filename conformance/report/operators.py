@@ -2,27 +2,28 @@
 
 A campaign runs many tests with one fault each, and one bug fails many of them. So failures are grouped by their effect, and
 each group is explained by its simplest test: the fault, the writes around it, the diff of the states, the operator's log, and
-the command that replays it. What was covered, denied, accepted and masked follows. Long parts are truncated.
+the command that replays it. What was covered, denied, accepted and masked follows. By default, long parts are cut.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
-from kubeproof.conformance.report.results import INDENT, format_release, format_result, format_verdict, make_printable
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.report.opening import advise
+from kubeproof.conformance.report.results import format_release, format_result, format_unchecked, format_verdict, make_printable
 from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, FailureGroup
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 WRITES_MAX = 14
 DIFF_MAX = 12
 LOG_MAX = 6
-ITEMS_MAX = 8
 WIDTH = 200
 
 
 def format_operator_result(result: Result) -> list[str]:
-    """Return the lines of a result. `--json` and `--report` have everything that is truncated here."""
+    """Return the lines of a result."""
     details = result.details
     if not isinstance(details, CampaignDetails):
         return format_result(result)
@@ -40,11 +41,14 @@ def format_operator_result(result: Result) -> list[str]:
         lines += label_lines("covered", [details.covered])
     if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
         lines += label_lines("doubts", details.gaps)
-    lines += label_lines("denied", [request.message for request in details.denied])
-    lines += label_lines("accepted", [effect.message for effect in details.accepted])
-    lines += label_lines("masked", details.masks)
-    lines += label_lines("notes", truncate_lines(details.notes, ITEMS_MAX))
-    return [first, *(f"{INDENT}{make_printable(line)}".rstrip() for line in lines)]
+    denied = label_lines("denied", [request.message for request in details.denied])
+    lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
+    lines += detail(label_lines("accepted", [effect.message for effect in details.accepted]), "accepted effect")
+    lines += detail(label_lines("masked", details.masks), "masked field")
+    lines += keep_first(label_lines("notes", details.notes), 1, "more note")
+    if advice := advise(result):
+        lines.append(advice)
+    return [first, *indent([*lines, *format_unchecked(result)])]
 
 
 def _format_group(group: FailureGroup) -> Iterator[str]:
@@ -53,19 +57,25 @@ def _format_group(group: FailureGroup) -> Iterator[str]:
     fault = [group.fault or "none"]
     if len(group.faults) > 1:
         fault.append(f"{len(group.faults):,} tests have this effect: {', '.join(group.kinds)}")
+    events = [event for event in group.timeline if event.kind not in ("log", "stub", "cluster")]
     parts = {
         "fault": fault,
-        "writes": _limit_width(_format_writes(group.timeline)),
-        "diff": _limit_width(truncate_lines(group.diff, DIFF_MAX)),
+        "writes": _limit_width(_format_writes(events)),
+        "diff": _limit_width(_truncate_lines(group.diff, DIFF_MAX)),
         "also": _limit_width(group.also),
         "denied": [] if group.property == NO_DENIED_REQUEST else _limit_width(group.denied),
         "log": _limit_width(group.log if len(group.log) <= LOG_MAX else [*group.log[:3], "...", *group.log[-2:]]),
         "file": [group.file] if group.file else [],
-        "replay": [group.replay],
-        "related": [line for other in group.related or () for line in _format_related(other)],
     }
-    for label, texts in parts.items():
-        yield from (f"  {line}" for line in label_lines(label, texts))
+    whole = parts | {"writes": _mark_events(events), "diff": group.diff, "also": group.also, "log": group.log}
+    lines = abridge(_label_parts(whole), _label_parts(parts))
+    lines += map(keep_whole, label_lines("replay", [group.replay]))
+    lines += label_lines("related", [line for other in group.related or () for line in _format_related(other)])
+    yield from indent(lines, "  ")
+
+
+def _label_parts(parts: Mapping[str, Sequence[str]]) -> list[str]:
+    return [line for label, texts in parts.items() for line in label_lines(label, texts)]
 
 
 def _format_related(group: FailureGroup) -> list[str]:
@@ -77,9 +87,8 @@ def count_tests(names: Sequence[str]) -> str:
     return "1 test" if len(names) == 1 else f"{len(names):,} tests"
 
 
-def _format_writes(timeline: Sequence[CampaignEvent]) -> list[str]:
+def _format_writes(events: Sequence[CampaignEvent]) -> list[str]:
     """Return what the user, the operator and the faults did, from the step of the first fault to the first violation."""
-    events = [event for event in timeline if event.kind not in ("log", "stub", "cluster")]
     fault = next((number for number, event in enumerate(events) if event.kind == "fault"), None)
     if fault is not None:
         step = max((number for number, event in enumerate(events[:fault]) if event.kind == "step"), default=0)
@@ -88,19 +97,23 @@ def _format_writes(timeline: Sequence[CampaignEvent]) -> list[str]:
         events = events[step:] if fault - step <= 4 else [events[step], ellipsis, *events[fault - 3 :]]
     violation = next((number for number, event in enumerate(events) if event.kind == "violation"), len(events))
     events = events[: violation + 1]
-    texts = [f"{'!' if event.kind in ('fault', 'violation') else ' '} {event.text}" for event in events]
+    texts = _mark_events(events)
     return texts if len(texts) <= WRITES_MAX else [*texts[: WRITES_MAX - 5], "  ...", *texts[-4:]]
+
+
+def _mark_events(events: Sequence[CampaignEvent]) -> list[str]:
+    return [f"{'!' if event.kind in ('fault', 'violation') else ' '} {event.text}" for event in events]
 
 
 def label_lines(label: str, texts: Sequence[str]) -> list[str]:
     """Return the texts as lines, the first with the label."""
-    return [f"{'' if number else f'{label}:':<10}{text}" for number, text in enumerate(texts)]
+    return [f"{'' if number else f'{label}:':<10}{text.expandtabs(1)}" for number, text in enumerate(texts)]
 
 
-def truncate_lines(texts: Sequence[str], most: int) -> Sequence[str]:
+def _truncate_lines(texts: Sequence[str], most: int) -> Sequence[str]:
     """Return at most so many lines, the last of which counts those that are omitted."""
     return texts if len(texts) <= most else [*texts[: most - 1], f"... and {len(texts) - most + 1} more"]
 
 
 def _limit_width(texts: Sequence[str]) -> list[str]:
-    return [text if len(text) <= WIDTH else f"{text[:WIDTH]}..." for text in (each.replace("\t", " ") for each in texts)]
+    return [text if len(text) <= WIDTH else f"{text[:WIDTH]}..." for text in texts]

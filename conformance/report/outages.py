@@ -2,19 +2,52 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from math import ceil
 from typing import NamedTuple
 
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.report.results import format_result, format_verdict, make_printable
+from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.run.decision import Account, account_for, decide
 from kubeproof.conformance.run.details.failover import FailoverDetails, Outage, OutageTimes
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 HEADS = {"api-writes": "API writes", "kube-controller-manager": "controller manager", "kube-scheduler": "scheduler"}
 MARKS = {Verdict.VIOLATED: " !", Verdict.UNKNOWN: " ?"}
-LEGEND = "Seconds until recovery: typical (at most). -: not affected, !: over its limit, ?: undecided."
+LEGEND = (
+    "Longest single outage in seconds: typical (at most). -: none, !: over its limit, ?: undecided. "
+    "A workload's time lasts until all its pods are back; its other pods may serve meanwhile."
+)
+OUTCOMES = {Verdict.HOLDS: "limits kept", Verdict.VIOLATED: "limits exceeded", Verdict.UNKNOWN: "limits undecided"}
 NAMED_MAX = 3
 WORKLOAD_COLUMNS_MAX = 4
+
+
+def format_cluster(results: Sequence[Result]) -> list[str]:
+    """Return the verdict on a cluster, its table, and what to do. A result that is about no failure follows by itself."""
+    others = [line for result in results if not list_rows([result]) for line in format_result(result)]
+    rows = list_rows(results)
+    if not rows:
+        return others
+    account = Account()
+    for result in results:
+        account.extend(account_for(result, result.subject))
+    verdict = decide(account).verdict
+    seconds = sum(result.seconds for result in results)
+    figures = f"{format_count(len(rows), 'failure')}, Kubernetes {rows[0].release}, {seconds:.2f} s"
+    heading = f"{results[0].subject}  ({figures})"
+    if names := dict.fromkeys(name for row in rows for name, own in (row.properties or {}).items() if own is verdict):
+        heading += f"  {OUTCOMES[verdict]}: {', '.join(names)}"
+    # No cell stands for these, such as a required property that was not checked.
+    unchecked = dict.fromkeys(
+        gap.reason for result in results if list_rows([result]) for gap in result.gaps if gap.kind is GapKind.UNCHECKED
+    )
+    body = [*tabulate(tabulate_outages(rows), heads=1), LEGEND, *unchecked, *explain_outages(rows)]
+    return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
 def list_rows(results: Iterable[Result]) -> list[FailoverDetails]:
@@ -29,7 +62,8 @@ def tabulate_outages(rows: Sequence[FailoverDetails]) -> list[list[str]]:
     for name in workloads:
         fate = tuple((row.times[name].worst is None, _mark(row, name)) for row in rows)
         groups.setdefault(fate if len(workloads) > WORKLOAD_COLUMNS_MAX else name, []).append(name)
-    columns = {head: [name] for name, head in HEADS.items()} | {_name_some(names, 1): names for names in groups.values()}
+    columns = {head: [name] for name, head in HEADS.items()}
+    columns |= {f"all pods of {_name_some(names, 1)}": names for names in groups.values()}
     return [["failure", *columns], *[[row.failure, *[_format_cell(row, names) for names in columns.values()]] for row in rows]]
 
 
@@ -52,37 +86,52 @@ def format_times(times: OutageTimes) -> str:
     return bound if times.typical is None else f"{times.typical:.0f} {bound}"
 
 
-def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool) -> Iterator[str]:
-    """Yield the causes and fixes, then what else can happen, and the assumptions. What failures have in common stands once."""
-    explained: dict[tuple[str, ...], list[str]] = {}
+def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) -> Iterator[str]:
+    """Yield the causes and fixes, then what else can happen, and the assumptions. What failures have in common stands once.
+
+    Without `verbose`, the times that end within their limits are not explained.
+    """
+    causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
+    yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
     notes: dict[str, list[str]] = {}
     for row in rows:
-        if lines := tuple(explain_row(row, verbose=verbose)):
-            explained.setdefault(lines, []).append(row.failure)
         for note in row.notes:
             notes.setdefault(note, []).append(row.failure)
+    yield from detail([f"note: {note} ({_name_some(failures, NAMED_MAX)})" for note, failures in notes.items()], "note")
+    for hazard in {(hazard.workload, hazard.id): hazard for row in rows for hazard in row.hazards}.values():
+        command = keep_whole(f"  steps and prevention: {hazard.command}")
+        yield from detail([f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}", command], "hazard", 1)
+    omitted = [f"not modelled: {text}" for text in rows[0].not_modelled]
+    is_undecided = any(row.not_judged for row in rows)
+    yield from omitted if is_undecided else keep_first(omitted, 1, "more unmodelled part")
+    yield from detail([f"assumed: {text}" for text in rows[0].assumptions_made], "assumption")
+
+
+def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:
+    explained: dict[tuple[str, ...], list[str]] = {}
+    for row in rows:
+        if lines := tuple(explain(row)):
+            explained.setdefault(lines, []).append(row.failure)
     for lines, failures in explained.items():
         yield f"{_name_some(failures, NAMED_MAX)}:"
         yield from (f"  {line}" for line in lines)
-    for note, failures in notes.items():
-        yield f"note: {note} ({_name_some(failures, NAMED_MAX)})"
-    for hazard in {(hazard.workload, hazard.id): hazard for row in rows for hazard in row.hazards}.values():
-        yield f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}"
-        yield f"  steps and prevention: {hazard.command}"
-    yield from (f"not modelled: {text}" for text in rows[0].not_modelled)
-    yield from (f"assumed: {text}" for text in rows[0].assumptions_made)
 
 
-def explain_row(row: FailoverDetails, *, verbose: bool) -> Iterator[str]:
-    """Yield the excesses of a failure with their fixes, and why anything else never recovers or, if verbose, takes time."""
+def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
     fixes: dict[str | None, list[str]] = {}
     for excess in row.excesses:
         is_unfixed = excess.verdict is Verdict.VIOLATED and excess.measures
-        fixes.setdefault(excess.fix or ("none found" if is_unfixed else None), []).append(excess.cause)
+        cause = excess.cause if excess.verdict is Verdict.VIOLATED else f"undecided: {excess.cause}"
+        fixes.setdefault(excess.fix or ("none found" if is_unfixed else None), []).append(cause)
     for fix, causes in fixes.items():
         yield from causes
         if fix:
             yield f"  fix: {fix}"
+
+
+def explain_row(row: FailoverDetails, *, verbose: bool) -> Iterator[str]:
+    """Yield the excesses of a failure with their fixes, and why anything else never recovers or, if verbose, takes time."""
+    yield from _explain_excesses(row)
     others: dict[str, list[str]] = {}
     for name, times in row.times.items():
         if times.cause and not _mark(row, name) and (verbose or times.worst is None):

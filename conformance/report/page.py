@@ -33,6 +33,7 @@ from kubeproof.conformance.report.fields import (
 )
 from kubeproof.conformance.report.hazards import list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
+from kubeproof.conformance.report.placement import format_table
 from kubeproof.conformance.report.results import format_title, format_write_diff, get_field_label, sort_evidence_by_time
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.store import format_needs
@@ -52,7 +53,6 @@ from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
 from kubeproof.conformance.run.verdict import SEVERITY, Details, InvalidInput, Result, Verdict
-from kubeproof.conformance.schedule.table import format_table
 
 FOLDER = Path(__file__).parent
 HIDDEN = {"diff", "counterexample", "replay", "run", "line", "covered", "violation", "outage_survived", "failure"}

@@ -1,8 +1,8 @@
 """Formats a result of any kind for the terminal, and has the helpers that the formatters of single commands share.
 
 The first line has the verdict, the input and the counts among the details, such as `VIOLATED  raft.log  (10 events, ...)`.
-Indented below are the violated property, its evidence, and the command that reproduces it. The library puts the same text into
-its outcomes. Text from the input is escaped with `make_printable`, since a log may contain terminal sequences.
+Indented below are the violated property, its evidence, and the command that reproduces it. lines.py marks what only `-v`
+prints. Text from the input is escaped with `make_printable`, since a log may contain terminal sequences.
 """
 
 from __future__ import annotations
@@ -14,86 +14,86 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
 import click
-from msgspec import UNSET, structs
+from msgspec import UNSET
 from msgspec.structs import asdict
 
 from kubeproof.conformance.report.fields import get_evidence, get_incident, get_line, get_replay_command, get_violations
+from kubeproof.conformance.report.lines import INDENT as INDENT
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.report.lines import make_printable as make_printable
+from kubeproof.conformance.report.opening import advise, describe_work, state_outcome
+from kubeproof.conformance.report.opening import format_release as format_release
+from kubeproof.conformance.report.opening import get_field_label as get_field_label
 from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, RejectionDetails
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation, RejectionDetails
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.properties import format_property_counts
+from kubeproof.conformance.run.properties import list_outside
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 ResultFormatter = Callable[[Result], list[str]]
 """Formats a result for people."""
 
 
-INDENT = " " * 10
-"""The lines below a verdict start in the column of its subject."""
-SKIPPED_MAX = 10
-"""The line about skipped files names at most so many."""
 _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
 COLOURED = {verdict: click.style(verdict.value.upper().ljust(8), fg=colour, bold=True) for verdict, colour in _COLOUR.items()}
 
-# Integers in the details of a result that are not amounts.
-_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "cache_lag_s"})
-
-_LABELS = {
-    "distinct": "states",
-    "outside": "beyond the bounds",
-    "ends": "terminal",
-    "commit": "entries committed",
-    "cache_lag_s": "seconds of cache lag",
-}
-_SINGULAR = {"entries committed": "entry committed"} | {
-    each: each[:-1] for each in ("states", "steps", "events", "tests", "elections", "attempts")
-}
-
-UNCHECKED_MAX = 30
-"""At most this many unchecked properties are named."""
 SHOWN_MAX = 5
-"""At most this many hazards are printed, and this many properties for an audit rule."""
+"""By default at most this many writes of one sort are printed, and this many fields of each."""
 
 
 def format_result(result: Result, *, all_violations: bool = False) -> list[str]:
-    """Return the verdict's line and the explanation. By default, only the first violation of each property is included."""
+    """Return the verdict's line, the findings, and what was not checked."""
+    return [
+        *format_heading(result),
+        *indent([*format_findings(result, all_violations=all_violations), *format_unchecked(result)]),
+    ]
+
+
+def format_heading(result: Result, remark: str = "") -> list[str]:
+    """Return the line with the verdict, the input, and what was checked."""
+
+    def compose(work: str) -> str:
+        figures = f"({work}, {result.seconds:.2f} s)" if work else ""
+        return "  ".join([format_verdict(result.verdict), *map(make_printable, filter(None, (result.subject, figures, remark)))])
+
+    return abridge([compose(describe_work(result, has_statistics=True))], [compose(describe_work(result))])
+
+
+def format_findings(result: Result, *, all_violations: bool = False) -> list[str]:
+    """Return each finding with its cause and what to do. By default, only the first of each property is printed."""
     details = result.details
-    fields = structs.asdict(details)
-    amounts = (_format_amount(name, value) for name, value in fields.items() if type(value) is int and name not in _NO_FIGURES)
-    figures = ", ".join(
-        filter(None, (*amounts, format_property_counts(result), format_release(result), f"{result.seconds:.2f} s"))
-    )
     lines = [*_format_main_violation(result), *_format_other_violations(result, all_violations=all_violations)]
     command = get_replay_command(result)
     if isinstance(details, SimulationDetails) and details.run:
         command = f"kubeproof replay {shlex.quote(details.run)}"
     if command and result.verdict is Verdict.VIOLATED:
-        lines.append(f"replay: {make_printable(command)}")
+        lines.append(keep_whole(f"replay: {command}"))
     if isinstance(details, InteractionDetails) and details.diff:
-        lines += map(make_printable, details.diff.splitlines())
-    if isinstance(details, CheckDetails) and (skipped := details.skipped_files):
-        more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
-        lines.append(f"skipped, not recognised: {make_printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
-    return [
-        f"{format_verdict(result.verdict)}  {make_printable(result.subject)}  ({figures})",
-        *(INDENT + line for line in lines),
-    ]
+        lines += details.diff.splitlines()
+    return lines
 
 
-def format_release(result: Result) -> str:
-    """Return the release for which the reference has stood in, or nothing if the result has none."""
-    label = getattr(result.details, "release", None)
-    return f"Kubernetes {label.partition(':')[0]}" if label else ""
+def format_unchecked(result: Result) -> list[str]:
+    """Return the properties and files that were not checked, with the reasons. That of an `unknown` is in its message."""
+    unchecked = list_outside(result)
+    by_reason: dict[str, list[str]] = {}
+    for name, reason in unchecked.items():
+        by_reason.setdefault(reason, []).append(name)
+    reasons = [f"not checked: {', '.join(names)}: {reason}" for reason, names in by_reason.items()]
+    lines = detail(reasons, "unchecked property", len(unchecked))
+    if isinstance(result.details, CheckDetails) and (skipped := result.details.skipped_files):
+        lines += detail([f"skipped, not recognised: {', '.join(skipped)}"], "unrecognised file", len(skipped))
+    return lines
 
 
 def _format_main_violation(result: Result) -> Iterator[str]:
     """Yield the message of a result, and the guard, the evidence and the advice of its first violation."""
     rejection = result.details if isinstance(result.details, RejectionDetails) else RejectionDetails()
-    if result.property or result.message:
-        yield ": ".join(make_printable(text) for text in (result.property, result.message) if text)
+    if outcome := state_outcome(result):
+        yield outcome
     if rejection.guard:
         yield _format_guard(rejection.guard)
     line = get_line(result)
@@ -103,9 +103,8 @@ def _format_main_violation(result: Result) -> Iterator[str]:
             yield f"{_format_place(item, result)}{make_printable(item.what)}"
         elif rejection.event is not UNSET:  # The message names this event, but not its line.
             yield f"{_format_place(item, result)}event {rejection.event}"
-    violations = get_violations(result)
-    if violations and violations[0].advice:
-        yield violations[0].advice
+    if advice := advise(result):
+        yield advice
 
 
 def _format_other_violations(result: Result, *, all_violations: bool) -> Iterator[str]:
@@ -114,19 +113,21 @@ def _format_other_violations(result: Result, *, all_violations: bool) -> Iterato
     if not violations:
         return
     main, *others = violations
-    if not all_violations:
-        first_by_property = {violation.property: violation for violation in reversed(violations)}
-        others = [violation for violation in reversed(first_by_property.values()) if violation is not main]
+    named = {main.property}
     advised = {main.advice}
     for other in others:
-        yield f"{other.property}: {make_printable(other.message)}"
+        lines = [f"{other.property}: {other.message}"]
         if other.guard:
-            yield _format_guard(other.guard)
-        for item in sort_evidence_by_time(other.evidence, result):
-            yield f"{_format_place(item, result)}{make_printable(item.what)}"
+            lines.append(_format_guard(other.guard))
+        lines += [f"{_format_place(item, result)}{item.what}" for item in sort_evidence_by_time(other.evidence, result)]
         if other.advice and other.advice not in advised:
+            lines.append(other.advice)
+        if other.property in named and not all_violations:
+            yield from detail(lines, "similar violation", 1)
+        else:
+            named.add(other.property)
             advised.add(other.advice)
-            yield other.advice
+            yield from lines
 
 
 def sort_evidence_by_time(evidence: Sequence[Evidence], result: Result) -> Sequence[Evidence]:
@@ -140,16 +141,6 @@ def sort_evidence_by_time(evidence: Sequence[Evidence], result: Result) -> Seque
     if all((item.file, item.line) in times for item in evidence):
         return sorted(evidence, key=lambda item: times[item.file, item.line])
     return evidence
-
-
-def get_field_label(field: str) -> str:
-    """Return what people call a field of a result's details. The field keeps its name in JSON."""
-    return _LABELS.get(field, field.replace("_", " "))
-
-
-def _format_amount(field: str, count: int) -> str:
-    label = get_field_label(field)
-    return f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
 
 
 def _format_guard(guard: FailedGuard) -> str:
@@ -181,28 +172,41 @@ def format_verdict(verdict: Verdict) -> str:
 
 
 def format_check_result(result: Result, *, all_violations: bool = False) -> list[str]:
-    """Return the lines of a result, with what was assumed and the unchecked properties. `--json` has the reason for each."""
-    lines = format_result(result, all_violations=all_violations)
+    """Return the lines of a result, with what was assumed and what is in doubt, and how to check more."""
     details = result.details
-    if details.not_judged:
-        lines.append(f"{INDENT}not checked: {make_printable(_name_some([*details.not_judged], UNCHECKED_MAX))}")
+    lines = format_result(result, all_violations=all_violations)
     if not isinstance(details, CheckDetails):
         return lines
+    body = []
     if isinstance(lag_s := details.cache_lag_s, int | float):
-        lines.append(f"{INDENT}assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)")
-    lines += [make_printable(INDENT + line) for line in _format_writes(details)]
-    for hazard in (details.former_leaders or [])[:SHOWN_MAX]:
-        [write] = hazard.evidence
-        lines.append(make_printable(f"{INDENT}hazard: {write.file}:{write.line}: {hazard.property}: {hazard.message}"))
-    for suspect in (details.unconfirmed or [])[:SHOWN_MAX]:
-        [write] = suspect.evidence
-        lines.append(make_printable(f"{INDENT}unconfirmed: {write.file}:{write.line}: {suspect.property}: {suspect.message}"))
-        lines.append(make_printable(f"{INDENT}  {write.what}"))
+        body += detail([f"assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)"], "assumption")
+    body += _format_writes(details)
+    body += keep_first([f"hazard: {_cite_write(hazard)}" for hazard in details.former_leaders or ()], 1, "more hazard")
+    doubted = set()
+    for suspect in details.unconfirmed or ():
+        doubt = [f"unconfirmed: {_cite_write(suspect)}", *[f"  {write.what}" for write in suspect.evidence]]
+        body += detail(doubt, "more unconfirmed write", 1) if suspect.property in doubted else doubt
+        doubted.add(suspect.property)
+    body += _advise_on_policy(details)
+    return [*lines, *indent(body)]
+
+
+def _cite_write(violation: PropertyViolation) -> str:
+    write = violation.evidence[0]
+    return f"{write.file}:{write.line}: {violation.property}: {violation.message}"
+
+
+def _advise_on_policy(details: CheckDetails) -> list[str]:
     if details.provider and details.not_judged:
         advice = "to check more, run `kubeproof record kubernetes --all-fields`, and add the audit log of that time"
-        lines.append(f"{INDENT}the audit policy of {details.provider} is fixed: {advice}")
-    for rule, names in (details.audit_rules or {}).items():
-        lines.append(f"{INDENT}audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
+        return [f"the audit policy of {details.provider} is fixed: {advice}"]
+    if not details.audit_rules:
+        return []
+    from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
+
+    lines = detail([keep_whole(f"audit rule for {', '.join(names)}: {rule}") for rule, names in details.audit_rules.items()])
+    if lacks_writes(details.audit_rules):
+        lines.append("to check more, log with the policy of `kubeproof check --audit-policy`")
     return lines
 
 
@@ -213,12 +217,13 @@ def _format_writes(details: CheckDetails) -> list[str]:
         totals += Counter(asdict(counts))
     if not totals:
         return []
-    lines = ["writes of controllers: " + ", ".join(f"{count:,} {status}" for status, count in totals.most_common())]
-    for write in [write for write in details.unexplained_writes or () if write.status != "undecided"][:SHOWN_MAX]:
-        lines.append(f"{write.status}: {write.file}:{write.line}: {write.controller}")
-        lines += [f"  {line}" for line in format_write_diff(write, SHOWN_MAX)]
+    lines = detail(["writes of controllers: " + ", ".join(f"{count:,} {status}" for status, count in totals.most_common())])
+    for number, write in enumerate(write for write in details.unexplained_writes or () if write.status != "undecided"):
+        diff = abridge(format_write_diff(write), format_write_diff(write, SHOWN_MAX))
         if write.doubt:
-            lines.append(f"  not proven: {write.doubt}")
+            diff.append(f"not proven: {write.doubt}")
+        entry = [f"{write.status}: {write.file}:{write.line}: {write.controller}", *indent(diff, "  ")]
+        lines += entry if number < SHOWN_MAX else detail(entry, f"more {write.status} write", 1)
     return lines
 
 
@@ -228,12 +233,3 @@ def format_write_diff(write: UnexplainedWrite, max_fields: int | None = None) ->
     for difference in write.differences[:max_fields]:
         lines += [f"- {difference.field}: {difference.reference}", f"+ {difference.field}: {difference.logged}"]
     return lines
-
-
-def _name_some(names: Sequence[str], most: int) -> str:
-    return ", ".join(names[:most]) + (f" and {len(names) - most} more (--json)" if len(names) > most else "")
-
-
-def make_printable(text: str) -> str:
-    """Escape control characters, as input may contain terminal sequences."""
-    return "".join(c if c.isprintable() else f"\\x{ord(c):02x}" for c in text)

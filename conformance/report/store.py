@@ -6,41 +6,51 @@ and what breaks without it. Differences from etcd that do not harm Kubernetes fo
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Sequence
+from functools import partial
 
-from kubeproof.conformance.report.results import INDENT, format_result, make_printable
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
+from kubeproof.conformance.report.results import format_result, make_printable
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
 def format_store_result(result: Result) -> list[str]:
     """Return the result for people."""
-    return [*format_needs(result), *format_result(result)]
+    return [*format_result(result), *format_needs(result)]
 
 
 def format_needs(result: Result) -> list[str]:
     """Return the table of the needs. Of what Kubernetes does not use, only the differences from etcd are listed."""
     if not isinstance(result.details, StoreDetails) or not result.details.needs:
         return []
-    rows = result.details.needs
-    width = max(len(row.id) for row in rows)
-    lines = [f"{'verdict':8}  {'need':{width}}  without it"]
-    for row in rows:
-        if row.required:
-            lines += _format_row(row, width)
-    if differences := [row for row in rows if not row.required and row.verdict != Verdict.HOLDS]:
-        lines += ["", f"{'verdict':8}  {'differs from etcd':{width}}  why it does not matter"]
-        for row in differences:
-            lines += _format_row(row, width)
-    return [*map(make_printable, lines), ""]
+    needs = [row for row in result.details.needs if row.required]
+    unmet = [row for row in needs if row.verdict != Verdict.HOLDS]
+    heads = "verdict", "need", "without it"
+    lines = abridge(_tabulate_needs(heads, needs), _tabulate_needs(heads, unmet), "met need", len(needs) - len(unmet))
+    differences = [row for row in result.details.needs if not row.required and row.verdict != Verdict.HOLDS]
+    heads = "verdict", "differs from etcd", "why it does not matter"
+    return lines + detail(_tabulate_needs(heads, differences), "harmless difference", len(differences))
 
 
-def _format_row(row: StoreNeed, width: int) -> Iterator[str]:
-    is_violated = row.verdict == Verdict.VIOLATED
-    verdict = row.verdict.upper() if is_violated else row.verdict
-    attempts = f" ({row.attempts:,} attempts)" if row.attempts else ""
-    yield f"{verdict:8}  {row.id:{width}}  {row.reason}{attempts}"
-    if row.message:
-        yield f"{INDENT}  {row.message}"
-    if is_violated:
-        yield f"{INDENT}  Kubernetes relies on it in {row.source}"
+def _tabulate_needs(heads: Sequence[str], needs: Sequence[StoreNeed]) -> list[str]:
+    if not needs:
+        return []
+    lines = ["", *_format_row(heads, needs)]
+    for need in needs:
+        is_violated = need.verdict == Verdict.VIOLATED
+        verdict = need.verdict.upper() if is_violated else need.verdict
+        attempts = f" ({need.attempts:,} attempts)" if need.attempts else ""
+        lines += _format_row((verdict, need.id, need.reason + attempts), needs)
+        if need.message:
+            lines += indent([f"  {need.message}"])
+        if is_violated:
+            lines += indent([f"  Kubernetes relies on it in {need.source}"])
+    return lines
+
+
+def _format_row(cells: Sequence[str], needs: Sequence[StoreNeed]) -> list[str]:
+    verdict, id_, text = cells
+    width = max(len(need.id) for need in needs)
+    row = make_printable(f"{verdict:8}  {id_:{width}}  {text}")
+    return [set_layout(row, partial(wrap, row, hanging=len(INDENT) + width + 2))]

@@ -6,14 +6,16 @@ afterwards, and whether two can be active at the same time. systems/election/fai
 
 from __future__ import annotations
 
-from kubeproof.conformance.report.results import INDENT, format_result
+from kubeproof.conformance.report.lines import indent
+from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.verdict import Result
 
 
 def format_timing(result: Result) -> list[str]:
     """Return the result for people."""
-    return [*format_result(result), *[INDENT + line for line in format_failures(result)]]
+    return [*format_result(result), *indent(format_failures(result))]
 
 
 def format_failures(result: Result) -> list[str]:
@@ -27,4 +29,4 @@ def format_failures(result: Result) -> list[str]:
             together = "no" if times.together is None else f"for up to {times.together:g} s"
             rows.append((f"  {name}", f"{times.first:g} to {times.last:g} s", together))
     outage = f"the leader survives an outage of the API server that is shorter than {result.details.outage_survived:g} s"
-    return [*(f"{name:23}  {alone:18}  {together}" for name, alone, together in rows), outage]
+    return [*tabulate(rows), outage]

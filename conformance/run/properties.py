@@ -47,12 +47,14 @@ def restore_account(result: Result) -> Account:
     return Account([*checked], findings, [*result.gaps], list_unchecked(result))
 
 
-def format_property_counts(result: Result) -> str:
+def format_property_counts(result: Result, *, has_zero: bool = True) -> str:
     """Return the numbers of checked and unchecked properties in words, or "" if the result is not about properties."""
     if result.details.properties is UNSET:
         return ""
     done = len(list_checked(result))
-    return f"{done} {'property' if done == 1 else 'properties'} checked, {len(list_unchecked(result))} not checked"
+    text = f"{done} {'property' if done == 1 else 'properties'} checked"
+    lacking = len(list_unchecked(result))
+    return f"{text}, {lacking} not checked" if lacking or has_zero else text
 
 
 def require_properties(result: Result, names: Iterable[str]) -> Result:

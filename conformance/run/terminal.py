@@ -14,6 +14,8 @@ from contextlib import contextmanager, suppress
 from io import TextIOWrapper
 from typing import Any, TextIO
 
+from kubeproof.conformance.run.progress import hide_progress
+
 _CONTROL = r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ufffe\uffff]"
 """All control characters but tab and newline, and those that reorder text. GitLab's sections need a carriage return and ESC."""
 _COMMAND = r"^[^\S\n]*::|##[a-zA-Z]{0,16}\["
@@ -46,8 +48,9 @@ class _Escaping:
         # The pattern has a group, so the trusted texts are at the odd positions.
         parts[::2] = [_CONTROLS.sub(_escape_last, part) for part in parts[::2]]
         joined = _COMMANDS.sub(_escape_last, self._line_end + "".join(parts))
-        self.unescaped.write(joined[len(self._line_end) :])
         line = joined.rpartition("\n")[2].lstrip()
+        with hide_progress(ends_row=not line):
+            self.unescaped.write(joined[len(self._line_end) :])
         # The dot keeps the tail of a long line from being taken for the start of one.
         self._line_end = line if len(line) <= _CONTEXT_MAX else f".{line[-_CONTEXT_MAX:]}"
         return len(text)

@@ -14,7 +14,7 @@ from kubeproof.conformance.explore import known_steps
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from tests.internal_errors import PLANTED
 
-OUTPUT = "kubeproof.conformance.cli", "kubeproof.conformance.report", "kubeproof.conformance.run.terminal"
+OUTPUT = tuple(f"kubeproof.conformance.{name}" for name in ("cli", "report", "run.terminal", "run.progress"))
 """These have no part in a verdict."""
 
 

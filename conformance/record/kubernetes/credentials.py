@@ -20,6 +20,7 @@ import msgspec
 from kubeproof.conformance.record.kubernetes.entries import BYTES_MAX, Cluster, Exec, User, read_pem
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.progress import hide_progress
 
 EXEC_EXTENSION = "client.authentication.k8s.io/exec"
 STDIN = 0
@@ -98,14 +99,17 @@ def _run_plugin(plugin: Exec, cluster: Cluster) -> bytes:
     request = {"kind": "ExecCredential", "apiVersion": plugin.api_version, "spec": spec}
     variables = {variable.name: variable.value or "" for variable in plugin.env}
     try:
-        with start_command(
-            [plugin.command, *plugin.args],
-            leaves_children=True,  # such as a browser, or a tunnel to the server
-            executable=shutil.which(plugin.command),  # Go searches its own PATH, and not the one in `env`.
-            env=os.environ | variables | {"KUBERNETES_EXEC_INFO": json.dumps(request, separators=(",", ":"), default=str)},
-            stdin=STDIN if is_interactive else subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-        ) as process:
+        with (
+            hide_progress(),
+            start_command(
+                [plugin.command, *plugin.args],
+                leaves_children=True,  # such as a browser, or a tunnel to the server
+                executable=shutil.which(plugin.command),  # Go searches its own PATH, and not the one in `env`.
+                env=os.environ | variables | {"KUBERNETES_EXEC_INFO": json.dumps(request, separators=(",", ":"), default=str)},
+                stdin=STDIN if is_interactive else subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+            ) as process,
+        ):
             output, _ = process.communicate()
     except OSError as error:
         raise ValueError(f"exec: cannot run {plugin.command}: {error.strerror}. {plugin.install_hint}") from None

@@ -8,10 +8,10 @@ import json
 import pytest
 import yaml
 
+from kubeproof.conformance.report.placement import format_table
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
-from kubeproof.conformance.schedule.table import format_table
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
 from tests.recorded import TESTDATA, needs_recordings

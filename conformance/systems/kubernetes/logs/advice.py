@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 
 _STORE = (
     "Kubernetes does not allow this, except after a restore of etcd. Check whether etcd's members differ: "
-    "etcdctl endpoint hashkv --cluster -w json | kubeproof check -"
+    "`etcdctl endpoint hashkv --cluster -w json | kubeproof check -`"
 )
 _WATCH = "Kubernetes does not allow this. Restart the API server of this watch, then the controllers that have used it."
 _SERVER = "Kubernetes does not allow this. Unless something else writes to its store, report it to the makers of the API server."
@@ -19,7 +19,7 @@ _BACKUP = "First take a backup: a snapshot of a healthy member, and a copy of ea
 _DISK = (
     f"Raft does not allow this: the member's data is old, empty or damaged. {_BACKUP} "
     "Replace the member only if it still fails or differs, and the others have a quorum without it: "
-    "etcdctl endpoint status --cluster -w json | kubeproof check -"
+    "`etcdctl endpoint status --cluster -w json | kubeproof check -`"
 )
 _ADVICE = {
     "one_active_leader": (
@@ -87,7 +87,7 @@ _ADVICE = {
         "Kubernetes does not allow this, but older releases pass on etcd's error (kubernetes#132374). Update the API server."
     ),
     "unique_cluster_ip": (
-        "Kubernetes does not allow this. First take a backup of both Services with kubectl get -o yaml. "
+        "Kubernetes does not allow this. First take a backup of both Services with `kubectl get -o yaml`. "
         "If they still have the same address, create one of them again."
     ),
     "election_safety": (
@@ -97,9 +97,9 @@ _ADVICE = {
     ),
     "same_hash": (
         "etcd does not allow this. First take a backup of each member: the one that reports it may be intact. "
-        "Replace a member only if its hash differs from that of a majority: etcdctl endpoint hashkv --cluster"
+        "Replace a member only if its hash differs from that of a majority: `etcdctl endpoint hashkv --cluster`"
     ),
-    "vote_up_to_date": "Raft does not allow this. Update etcd, and compare its members with etcdctl endpoint hashkv --cluster.",
+    "vote_up_to_date": "Raft does not allow this. Update etcd, and compare members with `etcdctl endpoint hashkv --cluster`.",
     "monotone_term": _DISK,
     "one_vote_per_term": _DISK,
     "durable_state": _DISK,
@@ -113,7 +113,8 @@ _OF_ANY_ELECTOR = frozenset({"one_active_leader", "release_only_own", "lease_tak
 def get_advice(property_: str, provider: str = "") -> str:
     """Return the advice for the id of a violated property or a hazard. The control plane may be managed by a `provider`."""
     if rule := load_all_rules().get(property_):
-        return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} See {rule.source}"
+        action = "Unless the component was changed on purpose, report these lines to its makers."
+        return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} {action} See {rule.source}"
     advice = _ADVICE.get(property_, _WATCH if property_.startswith("watch_") else _STORE)
     if not provider or property_ in _FOR_ANY_USER:
         return advice

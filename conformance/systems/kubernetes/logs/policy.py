@@ -14,6 +14,25 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 
 WRITES = ("create", "update", "patch", "delete")
+AUDIT_POLICY = """\
+apiVersion: audit.k8s.io/v1
+kind: Policy
+omitManagedFields: true
+omitStages: [RequestReceived]
+rules:
+  - level: Metadata # their content is secret, or of no use here
+    resources:
+      - group: ""
+        resources: [secrets, configmaps, serviceaccounts/token, events]
+      - group: events.k8s.io
+      - group: authentication.k8s.io
+  - level: None
+    nonResourceURLs: ["*"]
+  - level: RequestResponse
+    verbs: [create, update, patch, delete, deletecollection, get]
+  - level: Metadata
+"""
+"""What `kubeproof check --audit-policy` prints. It omits the bodies of lists, which are large."""
 
 
 class PolicyRule(NamedTuple):
@@ -47,6 +66,12 @@ _NEEDED = {
     PolicyRule(("pods",), ("list",)): ("list_consistent",),
 }
 """The properties that need each policy rule. All others need a recorded watch, which no audit log replaces."""
+
+
+def lacks_writes(suggested: Iterable[str]) -> bool:
+    """Return whether some suggested rules are about writes. Those about reads are suggested whatever the policy is."""
+    about_reads = {str(rule) for rule in _NEEDED if rule.verbs != WRITES}
+    return not about_reads.issuperset(suggested)
 
 
 def suggest_policy_rules(unchecked: Iterable[str], with_bodies: Container[str]) -> dict[str, list[str]]:

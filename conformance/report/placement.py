@@ -7,11 +7,12 @@ preemption would help, and then the others with the filter that rejected them. M
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import groupby
 
 from msgspec import UNSET
 
+from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.placement import PlacementDetails
 
 ALIKE_MAX = 20
@@ -33,14 +34,7 @@ def format_table(details: PlacementDetails) -> list[str]:
     rows = [list(line) for line in zip(*padded, strict=True)]
     for node, verdict in _list_verdicts(details):
         rows.append([node, *[str(scores[node].get(name, 0)) if node in scores else "" for name in columns], verdict])
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return [_align(row, widths) for row in rows]
-
-
-def _align(row: Sequence[str], widths: Sequence[int]) -> str:
-    """Join the cells of a row, with the scores aligned to the right."""
-    scores = [cell.rjust(width) for cell, width in zip(row[1:-1], widths[1:-1], strict=True)]
-    return "  ".join([row[0].ljust(widths[0]), *scores, row[-1]]).rstrip()
+    return tabulate(rows, heads=height, right=range(1, len(columns) + 1))
 
 
 def _list_verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:

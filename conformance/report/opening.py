@@ -1,0 +1,149 @@
+"""The sentences with which a result opens, in the terminal and on its page: what was checked, what was found, and what to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import structs
+
+from kubeproof.conformance.report.fields import get_violations
+from kubeproof.conformance.run.details.campaign import CampaignDetails
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.details.timing import TimingDetails
+from kubeproof.conformance.run.properties import format_property_counts
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s"})
+"""Integers in the details of a result that are not amounts."""
+_STATISTICS = frozenset(
+    {"assumptions", "generated", "depth", "outside", "ends", "local_steps", "delivered", "revision", "held_calls", "runs"}
+)
+"""These describe the engine's work, and not the system."""
+_LABELS = {
+    "distinct": "states",
+    "outside": "beyond the bounds",
+    "ends": "terminal",
+    "commit": "entries committed",
+    "cache_lag_s": "seconds of cache lag",
+    "masters": "control-plane nodes",
+    "simulated_s": "simulated seconds",
+    "walked": "random steps",
+}
+_SINGULAR = {"entries committed": "entry committed"} | {
+    label: label[:-1] for label in ("states", "steps", "events", "tests", "elections", "attempts", "obligations", "directives")
+}
+
+
+def list_opening_sentences(result: Result) -> list[str]:
+    """Return what was checked, which may be empty, and then the outcome and the advice if there are any."""
+    return [describe_work(result), *filter(None, (state_outcome(result), advise(result)))]
+
+
+def describe_work(result: Result, *, has_statistics: bool = False) -> str:
+    """Return what was checked, in one line."""
+    if result.verdict is Verdict.INVALID and not has_statistics:
+        return ""
+    properties = format_property_counts(result, has_zero=has_statistics)
+    parts = *_name_conditions(result), *_list_amounts(result, has_statistics=has_statistics), properties, format_release(result)
+    return ", ".join(filter(None, parts))
+
+
+def _name_conditions(result: Result) -> Iterator[str]:
+    details = result.details
+    if isinstance(details, ExplorationDetails) and details.settings:
+        settings = dict(setting.partition("=")[::2] for setting in details.settings.split())
+        yield from (f"{key} {settings[key]}" for key in ("workload", "fault") if key in settings)
+    elif isinstance(details, SimulationDetails):
+        if details.bugs:
+            yield f"injected bug {' and '.join(details.bugs)}"
+        if details.faults:
+            yield f"faults {','.join(details.faults)}"
+    elif isinstance(details, TimingDetails):
+        yield "lease duration/renew deadline/retry period"
+
+
+def _list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
+    for field, count in structs.asdict(result.details).items():
+        if type(count) is not int or field in _NO_FIGURES:
+            continue
+        if has_statistics or field not in _STATISTICS:
+            label = get_field_label(field)
+            yield f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
+
+
+def get_field_label(field: str) -> str:
+    """Return what people call a field of a result's details. The field keeps its name in JSON."""
+    return _LABELS.get(field, field.replace("_", " "))
+
+
+def format_release(result: Result) -> str:
+    """Return the release for which the reference has stood in, or nothing if the result has none."""
+    label = getattr(result.details, "release", None)
+    return f"Kubernetes {label.partition(':')[0]}" if label else ""
+
+
+def state_outcome(result: Result) -> str:
+    """Return the main finding, the reason why there is no verdict, or how far `holds` reaches."""
+    if result.property or result.message:
+        return ": ".join(filter(None, (result.property, result.message)))
+    details = result.details
+    if result.verdict is not Verdict.HOLDS or not isinstance(details, ExplorationDetails):
+        return ""
+    if not details.bounds:
+        return "no reachable state violates a checked property"
+    within = " ".join(f"{name}={bound.value}" for name, bound in details.bounds.items())
+    hint = " (--set raises them)" if all(bound.is_size for bound in details.bounds.values()) else ""
+    return f"no violation within the bounds {within}{hint}"
+
+
+def advise(result: Result) -> str:
+    """Return what to do about the main finding. It is empty where each finding has a fix of its own, as in manifests."""
+    if result.verdict is not Verdict.VIOLATED:
+        return ""
+    details = result.details
+    violations = get_violations(result)
+    if violations and violations[0].advice:
+        return violations[0].advice
+    if isinstance(details, ExplorationDetails) and details.prevention:
+        return f"prevented by: {details.prevention}"
+    step = _choose_next_step(result)
+    return f"next: {step}" if step else ""
+
+
+def _choose_next_step(result: Result) -> str:
+    details = result.details
+    explained = f"`kubeproof help {result.property}` explains the property"
+    match details:
+        case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
+            return "find out what has made the cited change"
+        case CheckDetails():
+            return f"look for the bug in the system that was recorded, or in its recorder; {explained}"
+        case ExplorationDetails(as_expected=True):
+            return f"nothing to fix, as this scenario demonstrates the violation; {explained}"
+        case ExplorationDetails():
+            return "change the system or its settings so that these steps cannot happen, and explore it again"
+        case SimulationDetails() if details.bugs:
+            return f"run the same seed without --bug, to confirm that the injected bug is the cause; {explained}"
+        case SimulationDetails():
+            return f"unless your options are unsafe, report this seed as a bug of kubeproof; {explained}"
+        case TimingDetails():
+            return _advise_on_timing(details)
+        case CampaignDetails():
+            return "fix the program and run the replay; if an effect is intended, add its id to `accept` in the plan"
+    return _NEXT_STEPS.get(result.kind, "")
+
+
+def _advise_on_timing(details: TimingDetails) -> str:
+    """Each further second of the lease delays the next leader by one. No lease helps against a pause."""
+    overlaps = [times.together or 0 for own in details.components.values() for name, times in own.items() if name != "pause"]
+    return f"raise --leader-elect-lease-duration by {int(max(overlaps)) + 1} s, which makes a failover that much slower"
+
+
+_NEXT_STEPS = {
+    "comparison": "for each difference, decide whether the implementation (theirs) or the reference (ours) is wrong",
+    "conform": "report it to the makers of the server, and do not rely on it until it is fixed",
+    "interaction": "correct the expected output in the file, or let --rewrite replace it by the reference's",
+    "placement": "change the pod or the nodes so that one of these reasons no longer applies",
+}

@@ -1,0 +1,143 @@
+"""Formats the results of `kubeproof prove`: a row for each property or mutant, and then what they amount to.
+
+A mutant is a deliberately broken protocol, which must violate a property. An exception of the theorem is a harmful run that
+Kubernetes allows. Its result holds if that run exists, so it must not look like a guarantee.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from msgspec import UNSET
+
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole, make_printable
+from kubeproof.conformance.report.results import format_verdict
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
+from kubeproof.conformance.run.properties import format_property_counts
+from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
+
+NAME_WIDTH = 44
+
+
+def is_exception(result: Result) -> bool:
+    """Return whether a result confirms one of the theorem's named exceptions."""
+    from kubeproof.models.catalogue import THEOREM
+
+    if result.verdict is not Verdict.HOLDS or not isinstance(result.details, ProofDetails) or result.details.spec != THEOREM:
+        return False
+    from kubeproof.models.end_to_end import EXCEPTIONS
+
+    return any(name in EXCEPTIONS for name in result.details.properties or ())
+
+
+def state_theorem(results: Sequence[Result]) -> str:
+    """Return the theorem about the whole control plane, if all its parts, links and controls are among the results, and hold."""
+    if not any(map(is_exception, results)):
+        return ""
+    from kubeproof.conformance.proofs.chain import list_links
+    from kubeproof.models import catalogue
+
+    theorem = catalogue.load(catalogue.THEOREM)
+    names = {theorem.name, *(link.name for link in list_links(theorem))}
+    parts = [result for result in results if result.subject.partition(" ")[0] in names]
+    is_whole = names == {result.subject.partition(" ")[0] for result in parts}
+    return theorem.sentence if is_whole and all(parts) else ""
+
+
+def format_proof(result: Result, explain: bool) -> list[str]:
+    """Return a property with its obligations. With `explain`, its sentence and dependencies are printed by default."""
+    details = result.details
+    if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
+        return [f"{format_verdict(result.verdict)}  {make_printable(result.message)}"]
+    if is_exception(result):
+        return [f"EXCEPTION {result.subject}", *indent([f"can happen: {details.sentence}"])]
+    row = f"{format_verdict(result.verdict)}  {make_printable(result.subject):{NAME_WIDTH}}  {_count_obligations(details)}"
+    full_row = ", ".join(filter(None, (row, format_property_counts(result), f"{result.seconds:.1f} s")))
+    explanation = [*_explain_proof(details)]
+    if not explain:
+        unmet = ", ".join(hypothesis.name for hypothesis in details.hypotheses or () if hypothesis.unmet)
+        warning = [f"only with {unmet}, which a release can break by default"] if unmet else []
+        explanation = abridge(explanation, warning, "explanation")
+    return [*abridge([full_row], [row]), *indent([*_format_failure(result), *explanation])]
+
+
+def _count_obligations(details: ProofDetails) -> str:
+    if details.steps is not UNSET:
+        return f"refuted in {format_step_count(details.steps)}"
+    count = f"{details.proved:5,}"
+    if details.proved != details.obligations:
+        count += f" of {details.obligations:,}"
+    text = f"{count} {'obligation' if details.obligations == 1 else 'obligations'} proved"
+    if details.confirmed is not UNSET:
+        text += f", {details.confirmed:,} confirmed"
+    return text
+
+
+def _explain_proof(details: ProofDetails) -> Iterator[str]:
+    if details.sentence:
+        yield details.sentence
+    if details.source:
+        # The prover sets the strength, and never gets a custom property that a run has refuted.
+        strength = f"; strength: {details.strength}" if details.strength else ""
+        yield f"source: {details.source}{strength}"
+    named = {each.sentence: each.name for each in details.hypotheses or ()}
+    for assumption in dict.fromkeys([*named, *(details.assumes or ())]):
+        yield f"assumes: {assumption}" + (f" (hypothesis {named[assumption]})" if assumption in named else "")
+    if details.links:
+        yield f"links: {', '.join(details.links)}"
+    if details.rests_on:
+        yield f"rests on: {', '.join(details.rests_on)}"
+    for obligation in details.outside_epr or ():
+        yield f"outside EPR: {obligation}"
+
+
+def format_mutant(result: Result, explain: bool) -> list[str]:
+    """Return an incorrect protocol and the property that it violates. With `explain`, the reason is printed by default."""
+    details = result.get_details(MutantDetails)
+    is_expected = result.verdict is details.expected
+    outcome = f"{result.property or 'nothing breaks'}, {'as expected' if is_expected else 'NOT AS EXPECTED'}"
+    reason = _format_failure(result)
+    if details.sentence:
+        reason.append(details.sentence)
+    if is_expected and not explain:
+        reason = detail(reason, "explanation", 1)
+    return [f"{format_verdict(result.verdict)}  {make_printable(f'{result.subject}: {outcome}')}", *indent(reason)]
+
+
+def _format_failure(result: Result) -> list[str]:
+    lines = [result.message] if result.message else []
+    if result.verdict is not Verdict.HOLDS:
+        lines += result.get_details(SolverDetails).picture or ()
+    return lines
+
+
+def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
+    """Return what follows the rows: what they mean, what they rest on, and what to do."""
+    expected = [result.verdict is result.details.expected for result in results if isinstance(result.details, MutantDetails)]
+    if expected:
+        return [
+            f"These protocols were changed on purpose, to test the proofs: {sum(expected)} of {len(expected)} are as expected."
+        ]
+    lines = []
+    if theorem := state_theorem(results):
+        from kubeproof.conformance.proofs.chain import draw_graph
+        from kubeproof.models import catalogue
+
+        graph = ["", *draw_graph(catalogue.load(catalogue.THEOREM)), ""]
+        lines += [f"Theorem. {theorem}", *(graph if explain else detail(graph))]
+    elif results and all(results):
+        lines.append("Proven of the specification, for systems of any size.")
+    proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
+    if names := dict.fromkeys(hypothesis.name for proof in proofs for hypothesis in proof.hypotheses or ()):
+        lines.append(make_printable(f"assumed hypotheses: {', '.join(names)}"))
+    if any(result.verdict is Verdict.VIOLATED for result in results):
+        lines.append("next: strengthen the guard of one of these steps, or correct the property, and prove it again")
+    return lines
+
+
+def format_strengthenings(results: Sequence[Result]) -> Iterator[str]:
+    """Yield the source code of the invariants that were found."""
+    proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
+    for source in dict.fromkeys(proof.strengthening for proof in proofs if proof.strengthening):
+        heading = "# These invariants were found and proven. Paste them into the file to keep them."
+        yield from map(keep_whole, ["", heading, *source.splitlines()])
