@@ -110,6 +110,7 @@ def check(**options: Any) -> int:
     Examples:
       kubeproof check *.ndjson
       kubectl logs etcd-0 | kubeproof check -
+      kubeproof check audit.log snapshot.yaml
       kubeproof check --merge server-1.log server-2.log server-3.log
       kubectl get pods -A -w -o json | kubeproof check -
     """
@@ -137,6 +138,7 @@ def check_paths(
 ) -> int:
     """Check each path, or all as one trace, print the results, and return the exit code."""
     from kubeproof.conformance.check import check_merged
+    from kubeproof.conformance.check.grouping import belong_together
     from kubeproof.conformance.cli.history_model import open_history_model
 
     atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
@@ -158,7 +160,7 @@ def check_paths(
     }
     options |= assumed | {"release": release}
     jobs = jobs or available_processors()
-    if merge:
+    if merge or (cluster is None and rules is None and release is None and belong_together(paths)):
         merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, jobs=jobs, **assumed)
         return report.check_all("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
     if cluster is not None:

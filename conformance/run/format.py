@@ -165,6 +165,8 @@ class WholeFormat(NamedTuple):
     """Whether a block makes this format the fallback, which gets the file if no other format is recognised soon."""
     takes_invariants: bool = False
     """Whether its functions also take `invariants`, `cache_lag_s`, `scheduler_profiles`, `custom_controllers` and `jobs`."""
+    is_supplement: Callable[[bytes], bool] = lambda _: False
+    """Whether the first bytes of a file are those of one that is merged with the other paths, even without --merge."""
 
 
 class FolderFormat(NamedTuple):

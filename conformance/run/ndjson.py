@@ -67,11 +67,16 @@ def read_blocks(path: str, limits: Limits | None = None) -> Iterator[bytes]:
 
 def read_text(path: str, limits: Limits | None = None) -> bytes:
     """Return the whole text of a file, read as by `read_blocks`, for formats whose values span lines."""
+    return join_chunks(path, read_chunks(path, limits or Limits()))
+
+
+def join_chunks(path: str, chunks: Iterator[bytes]) -> bytes:
+    """Return the whole text of an opened file. Raises InvalidInput if it is too large."""
     too_large = InvalidInput(path, None, f"expected at most {MAX_TEXT_BYTES} bytes of text")
     if path != "-" and os.path.isfile(path) and os.path.getsize(path) > MAX_TEXT_BYTES:
         raise too_large
     text = bytearray()
-    for block in read_chunks(path, limits or Limits()):
+    for block in chunks:
         text += block
         if len(text) > MAX_TEXT_BYTES:
             raise too_large

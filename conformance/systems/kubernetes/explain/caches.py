@@ -162,7 +162,7 @@ class Cache(View):
         is_listed = store.is_listed(resource, namespace, self.since)
         if not is_listed and not store.has_start(value if index is by_controller else namespace):
             self.note_lack(f"the logs lack the {resource.plural} from before their start")
-        elif resource in ESSENTIAL and not store.has_any(resource):
+        elif not is_listed and resource in ESSENTIAL and not store.has_any(resource):
             self.note_lack(f"the logs lack all {resource.plural}")
         for key in store.select_keys(resource, index, (UNKNOWN, namespace), self.since, self.until):
             if self.lack:

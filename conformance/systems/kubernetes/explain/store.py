@@ -82,7 +82,8 @@ class Store:
         """The collections and namespaces in which an object was created under an unknown name."""
         self._unlogged: list[tuple[float, str]] = []
         """The times and namespaces of the versions that prove that requests are missing."""
-        self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {resource: {} for resource in before.resources}
+        self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {}
+        self._logged = {*before.resources}
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
         self._distinct: dict[Hashable, list[Version]] = {}
@@ -94,6 +95,8 @@ class Store:
                 own += self._list_silent_deletions(key)
             if versions := derive_versions(own, timeline, before.versions.get((resource, key)), clean):
                 self._add(resource, key, versions)
+                if own:
+                    self._logged.add(resource)
         self._unlogged.sort()
         self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if self._shows_disturbance(call)]])
         self.has_kubelets = settings.is_complete or self._doubt_silent_nodes()
@@ -154,7 +157,7 @@ class Store:
                 past = [version for version in self.list_versions(resource, key) if version.call.ended < time]
                 if past and (past[-1].value or past[-1].lack):
                     latest[resource, key] = replace(past[-1], began=-inf)
-        return Summary(latest, self.created, [*self._objects])
+        return Summary(latest, self.created, sorted(self._logged))
 
     def find_lack(self, time: float, namespace: str) -> str:
         """Return why any object of a namespace may have had versions around a time that the recording lacks, or ""."""
@@ -173,7 +176,7 @@ class Store:
 
     def has_any(self, resource: Resource) -> bool:
         """Whether the recording mentions a collection. An audit policy may omit it altogether."""
-        return resource in self._objects or self.settings.is_complete
+        return resource in self._logged or self.settings.is_complete
 
     def has_start(self, scope: Hashable) -> bool:
         """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""

@@ -225,7 +225,7 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
             # If the object was created, other calls soon mention it under its name.
             return [uncertain, replace(version, began=call.ended + UNNAMED_S, ended=call.ended + UNNAMED_S)]
         return [uncertain]
-    if before and old and is_whole and not before.lack and _shows_unlogged_write(old, call):
+    if before and old and is_whole and not before.lack and shows_unlogged_write(old, call):
         unlogged = replace(version, value=old, began=before.ended, low=before.low, lack=NO_WRITE)
         return [unlogged, *_evaluate(version, unlogged)]
     if _removes(call):
@@ -279,7 +279,7 @@ def _make_metadata(call: Call) -> Object:
     }
 
 
-def _shows_unlogged_write(old: Object, call: Call) -> bool:
+def shows_unlogged_write(old: Object, call: Call) -> bool:
     """Whether a response differs from the version before it in something that its own request cannot have changed."""
     new = call.response or {}
     if old["metadata"].get("uid") != new["metadata"].get("uid"):

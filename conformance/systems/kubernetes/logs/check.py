@@ -7,10 +7,10 @@ package's docstring follows one line through these stages.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import closing, nullcontext
 from functools import partial
-from itertools import chain, islice
+from itertools import chain, islice, tee
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.collector import pause_collector
@@ -18,17 +18,20 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import SortedFacts
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
+from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
-from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources, open_source
-from kubeproof.conformance.systems.kubernetes.logs.readers.watches import StreamReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Source, Sources, open_source
+from kubeproof.conformance.systems.kubernetes.logs.readers.watches import ListReader, StreamReader, WatchReader
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import build_log_result, list_findings
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
@@ -65,15 +68,17 @@ def check_recordings(
     settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
     checker = LogChecker([*map(_make_invariant_rule, invariants)], settings, allowed_hazards)
     components = ComponentLogs()
-    sources = [found for path, chunks in recordings if (found := open_source(path, chunks, components, limits))]
+    sources, dumps = _open_all(recordings, components, limits, has_invariants=bool(invariants))
+    has_lists = any(source.reader in (WatchReader, ListReader) for source in sources)
     files = Sources(sources, components)
+    recorded = Recorded(checker.context, dumps) if files.have_audit_log and (dumps or has_lists) else None
     names = [invariant.name for invariant in invariants]
     try:
         if [file.reader for file in sources] == [StreamReader]:
             _follow(checker, files)
         else:
             with pause_collector():
-                _check_sorted(checker, files, jobs, limits)
+                _check_sorted(checker, files, recorded, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.locate(error.place), str(error)) from error
     except INTERRUPTIONS as interruption:
@@ -87,10 +92,43 @@ def check_recordings(
 
         try:
             with pause_collector():
-                result = add_explanations(result, checker, files, cache_lag_s, custom_controllers, jobs, limits)
+                result = add_explanations(result, checker, files, recorded, cache_lag_s, custom_controllers, jobs, limits)
         except INTERRUPTIONS as interruption:
             result.account.gaps.append(make_gap(interruption, properties=(EXPLAINED.id,)))
-    return result._replace(files=[*files.paths, *components.paths])
+    return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
+
+
+def _open_all(
+    recordings: Iterable[Recording], components: ComponentLogs, limits: Limits, *, has_invariants: bool
+) -> tuple[list[Source], list[Recording]]:
+    """Return the files that have a reader, and the dumps of objects that supplement an audit log.
+
+    Without an audit log, or for users' invariants, a dump is read like any other file.
+    """
+    sources = []
+    dumps = []
+    for path, chunks in recordings:
+        start = next(chunks, b"")
+        if is_snapshot(start):
+            # A bundle may have thousands, and reading on closes a small file. Standard input may be a live watch.
+            ahead = [] if path == "-" else [*islice(chunks, 1)]
+            dumps.append(Recording(path, chain([start], ahead, chunks)))
+        elif found := open_source(path, chain([start], chunks), components, limits):
+            sources.append(found)
+    has_audit_log = any(source.reader is AuditReader for source in sources)
+    if has_audit_log and not has_invariants:
+        return sources, dumps
+    supplements = []
+    for path, blocks in dumps:
+        own = blocks
+        if has_audit_log:
+            own, copy = tee(blocks)
+            supplements.append(Recording(path, copy))
+        if found := open_source(path, own, components, limits):
+            sources.append(found)
+    if dumps and not sources and not components.paths:
+        raise InvalidInput(dumps[0].path, None, "expected an audit log with this snapshot, found none")
+    return sources, supplements
 
 
 def _make_invariant_rule(invariant: Invariant) -> Callable[[Shared], Rule]:
@@ -106,12 +144,14 @@ def _make_invariant_rule(invariant: Invariant) -> Callable[[Shared], Rule]:
     return partial(UsersInvariant, invariant)
 
 
-def _check_sorted(checker: LogChecker, files: Sources, jobs: int, limits: Limits) -> None:
+def _check_sorted(checker: LogChecker, files: Sources, recorded: Recorded | None, jobs: int, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
     facts = SortedFacts(ExternalSorter("at", SORT_MEMORY_BYTES), ExternalSorter("ended"), checker.context.renewals)
     files.read(checker.context, facts, jobs, limits)
     checker.start(chain.from_iterable(facts.timed))
-    versioned = chain.from_iterable(facts.versioned)
+    versioned: Iterator[Sighting | Listing] = chain.from_iterable(facts.versioned)
+    if recorded:
+        versioned = recorded.observe(versioned)
     is_long = jobs > 1 and files.events > FEW_EVENTS
     with checker.controllers.use_worker(limits.check) if is_long else nullcontext():
         while block := list(islice(versioned, FACTS_PER_BLOCK)):

@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMPONENT_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import cite_invalid
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import Resource
@@ -58,6 +59,7 @@ def add_explanations(
     result: CheckedTrace,
     checker: LogChecker,
     files: Sources,
+    recorded: Recorded | None,
     lag_s: float | None,
     custom: Collection[str],
     jobs: int,
@@ -65,10 +67,21 @@ def add_explanations(
 ) -> CheckedTrace:
     """Return a result with the account of all writes of built-in controllers."""
     unmodelled: set[int] = set()
-    calls = _note_unmodelled(_decode_calls(chain.from_iterable(checker.context.exchanges)), unmodelled)
-    if checker.context.audited.provider == GKE:
-        calls = (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
-    account = explain_writes(calls, _build_settings(checker, lag_s, custom), jobs=jobs, check=limits.check)
+
+    def list_calls() -> Iterator[Call]:
+        calls = _note_unmodelled(_decode_calls(chain.from_iterable(checker.context.exchanges.peek())), unmodelled)
+        if checker.context.audited.provider == GKE:
+            return (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
+        return calls
+
+    settings = _build_settings(checker, lag_s, custom)
+    if recorded and recorded.span.first:
+        from kubeproof.conformance.systems.kubernetes.logs.snapshots.explaining import explain_from_snapshots
+
+        account, unused = explain_from_snapshots(list_calls, recorded, files, settings, jobs, limits)
+        result = result._replace(remarks=[*result.remarks, *unused])
+    else:
+        account = explain_writes(list_calls(), settings, jobs=jobs, check=limits.check)
     _require_known(custom, account)
     deviations = sorted(account.deviations, key=lambda deviation: (deviation.status is Status.UNDECIDED, bool(deviation.gap)))
     listed = [_list_write(deviation, files) for deviation in deviations[:LISTED]]

@@ -19,6 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot
 
 NAME = "kubernetes"
 PRETTY_PRINTED_STARTS = (b'    "apiVersion": "', b'    "type": "ADDED"')
@@ -123,9 +124,10 @@ FORMATS = (
         _check_file,
         CONTAINS,
         merge=_check,
-        recognises_start=_is_export,
+        recognises_start=lambda start: _is_export(start) or is_snapshot(start),
         accepts=_accepts,
         takes_invariants=True,
+        is_supplement=is_snapshot,
     ),
     FolderFormat(NAME, _recognises_folder, _check_folder, CONTAINS, takes_invariants=True),
 )

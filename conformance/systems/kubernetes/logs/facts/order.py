@@ -139,6 +139,12 @@ class ExternalSorter(Generic[AnyFact]):
         self._batches = []
         return _merge(batches, self._key)
 
+    def peek(self) -> Iterator[list[AnyFact]]:
+        """Iterate, and keep the facts for another iteration."""
+        if self._facts:
+            self._end_run()
+        return _merge([*self._batches], self._key)
+
     def _end_run(self) -> None:
         if self._batches:
             self._spill = self._spill or Spill()

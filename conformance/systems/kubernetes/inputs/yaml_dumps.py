@@ -1,0 +1,92 @@
+"""Parses the YAML that kubectl prints, many times faster than a general parser.
+
+A dump of 30,000 pods has millions of lines, but the pods of one workload differ in only a few. kubectl prints block style, in
+which indentation alone tells where an entry ends. So the text is split into entries, and each distinct one is parsed once. All
+but the plainest scalars go to yaml_bodies.py, which also is the oracle in tests. Equal parts of the result are one object.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable
+from functools import cache, lru_cache
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
+
+REMEMBERED = 1 << 16
+"""So many distinct entries are kept."""
+_KEY = re.compile(r"([\w./][^\s#]*):(?: |\n( *)(?=\S))")
+_STRING = re.compile(r'"([ !#-\[\]-~]*)"|((?=[a-zA-Z/].{5}|\w+-\w+-|\d+\.\d+\.)[\w./:@-]*[\w/])', re.ASCII)
+"""Matches a quoted scalar without escapes, or a plain one that can be no number, boolean or null."""
+
+
+class UnusualYaml(Exception):
+    """The text is not in kubectl's style, and needs the general parser."""
+
+
+def parse_dump(text: str, check: Callable[[], None]) -> list[Any]:
+    """Return the documents of a text. `check` may raise to stop. Raises UnusualYaml."""
+    parser = _Parser(check)
+    text = "\n" + text.replace("\r\n", "\n")
+    if not text.endswith("\n"):
+        raise UnusualYaml
+    try:
+        return [parser.parse_block(part.lstrip("\n"), 0) for part in re.split(r"\n---(?=\n)", text[:-1]) if part.strip()]
+    except (NotYaml, RecursionError) as error:
+        raise UnusualYaml from error
+    finally:
+        parser.parse_entry.cache_clear()
+
+
+class _Parser:
+    """Parses parts of a text. Each lacks the indentation of its first line, which is given as a number, and its last newline."""
+
+    def __init__(self, check: Callable[[], None]) -> None:
+        self._check = check
+        self._parse_generally = cache(_parse_generally)
+        self.parse_entry = lru_cache(REMEMBERED)(self._parse_entry)
+
+    def parse_block(self, text: str, indent: int) -> Any:
+        """Return a sequence or a mapping."""
+        if text.startswith("- "):
+            return [self._parse_item(item, indent) for item in text[2:].split(f"\n{' ' * indent}- ")]
+        entries = [self.parse_entry(entry, indent) for entry in _compile_separator(indent).split(text)]
+        mapping = dict(entries)
+        if len(mapping) < len(entries):
+            raise UnusualYaml
+        return mapping
+
+    def _parse_item(self, text: str, indent: int) -> Any:
+        if not indent:
+            self._check()
+        if _KEY.match(text):
+            return self.parse_block(text, indent + 2)
+        return self._parse_generally(f"- {text}", indent, list)[0]
+
+    def _parse_entry(self, text: str, indent: int) -> tuple[str, Any]:
+        if head := _KEY.match(text):
+            [key] = self._parse_generally(f"{head[1]}:", 0, dict)
+            rest = text[head.end() :]
+            if head[2] is None:
+                if string := _STRING.fullmatch(rest):
+                    return key, string[2] or string[1]
+            elif len(head[2]) >= indent and (rest.startswith("- ") or _KEY.match(rest)):
+                return key, self.parse_block(rest, len(head[2]))
+        [(key, value)] = self._parse_generally(text, indent, dict).items()
+        return key, value
+
+
+@cache
+def _compile_separator(indent: int) -> re.Pattern[str]:
+    """Return what precedes a key. A sequence has the indentation of its key, and so has the `:` after a very long key."""
+    return re.compile(f"\n{' ' * indent}(?![ \n]|[-:] |$)")
+
+
+def _parse_generally(text: str, indent: int, type_: type) -> Any:
+    """Return a mapping with one entry, or a sequence with one item."""
+    documents = [*map(json.loads, convert_documents(f"{' ' * indent}{text}\n".encode()))]
+    if len(documents) != 1 or type(documents[0]) is not type_ or len(documents[0]) != 1:
+        raise UnusualYaml
+    return documents[0]

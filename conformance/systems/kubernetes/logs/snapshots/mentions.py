@@ -1,0 +1,84 @@
+"""What the audit logs say about each object, with which baseline.py tells how far a snapshot agrees with them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.effects import PARTS, is_deletion
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.impl.client.requests import ENDPOINTS, SERVICES, Resource
+from kubeproof.impl.client.view import Key
+
+
+@dataclass(slots=True)
+class Mention:
+    """The accepted calls about one name."""
+
+    first: Call
+    uid: str = ""
+    """The first that a response has."""
+    is_shown: bool = False
+    """Whether a response has the whole object."""
+    is_deleted: bool = False
+
+    @property
+    def is_created(self) -> bool:
+        return self.first.code == 201 and not self.first.subresource
+
+
+class Mentions:
+    """The objects in some calls."""
+
+    def __init__(self, calls: Iterable[Call]) -> None:
+        self.objects: dict[Resource, dict[Key, Mention]] = defaultdict(dict)
+        self.uids: set[str] = set()
+        """Those of the objects and of their owners."""
+        self.nodes: set[str] = set()
+        """The names of the nodes that pods are bound to."""
+        self.written: set[tuple[Resource, str]] = set()
+        """The collections and namespaces with a write, which therefore neither the policy nor a filter omits."""
+        self._emptied: set[tuple[Resource, str]] = set()
+        for call in calls:
+            if call.is_accepted:
+                self._take(call)
+
+    def list_existing(self, resource: Resource, revision: int) -> set[Key]:
+        """Return the objects that have existed from a revision to the end of the logs."""
+        return {
+            key
+            for key, mention in self.objects[resource].items()
+            if not self._may_be_deleted(resource, key)
+            and (not mention.is_created or 0 < read_revision(mention.first.response) <= revision)
+        }
+
+    def _may_be_deleted(self, resource: Resource, key: Key) -> bool:
+        mention = self.objects[resource].get(key)
+        if (mention and mention.is_deleted) or (resource, key.namespace) in self._emptied:
+            return True
+        return resource == ENDPOINTS and self._may_be_deleted(SERVICES, key)  # The API server deletes both.
+
+    def _take(self, call: Call) -> None:
+        if call.method != "GET":
+            self.written.add((call.resource, call.key.namespace))
+        if not call.key.name:
+            if call.method == "DELETE":
+                self._emptied.add((call.resource, call.key.namespace))
+            return
+        mention = self.objects[call.resource].setdefault(call.key, Mention(call))
+        response = call.response or {"metadata": {}}
+        metadata = response["metadata"]
+        if mention.first is call and mention.is_created:
+            # Most objects of a long log are created in it, and their content would fill the memory.
+            mention.first = replace(call, body=None, response={"metadata": {"resourceVersion": metadata.get("resourceVersion")}})
+        mention.is_deleted |= is_deletion(call) or "deletionTimestamp" in metadata
+        if uid := metadata.get("uid"):
+            mention.uid = mention.uid or str(uid)
+            mention.is_shown |= response.get("kind") not in PARTS
+            self.uids.add(str(uid))
+        if isinstance(owners := metadata.get("ownerReferences"), list):
+            self.uids.update(str(at(owner, "uid")) for owner in owners)
+        if node := at(response, "spec", "nodeName") or at(call.body, "target", "name"):
+            self.nodes.add(str(node))

@@ -1,0 +1,89 @@
+"""Observes the facts on their way to the checker, for the lists of `kubeproof record` and the span of the audit logs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from math import inf
+
+from kubeproof.conformance.run.format import Recording
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import LIST, NO_STREAM, PARTIAL, Listing, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context
+
+
+@dataclass(slots=True)
+class Span:
+    """The times and the revisions that the audit logs cover. `first` is the first write that has started within them."""
+
+    since: float
+    until: float
+    first: Request | None = None
+    last_revision: int = 0
+
+
+@dataclass(slots=True)
+class RecordedList:
+    """A list with the fields of a Snapshot (reading.py)."""
+
+    listing: Listing
+    scope: str | None
+    time: float = inf
+    items: list[Sighting] = field(default_factory=list)
+
+
+class Recorded:
+    """The snapshots of a check: unread `dumps`, and for each resource and scope the list nearest to the start of the logs."""
+
+    def __init__(self, context: Context, dumps: Sequence[Recording]) -> None:
+        self.dumps = dumps
+        self._clocks = context.clocks
+        self._streams = context.streams
+        self.span = Span(0, 0)
+        self._lists: dict[tuple[str, str | None], RecordedList] = {}
+        self._untimed: list[RecordedList] = []
+        self._items: dict[tuple[str, str, int], Sighting] = {}
+
+    def observe(self, facts: Iterable[Sighting | Listing]) -> Iterator[Sighting | Listing]:
+        """Pass facts through, which are in the order of their revisions."""
+        self.span = Span(*self._clocks.find_common_time())
+        for fact in facts:
+            if fact.request is not None and fact.request.sender:
+                self._take_audited(fact.request)
+            elif isinstance(fact, Listing):
+                self._take_listing(fact)
+            elif fact.source == LIST and fact.content and fact.form != PARTIAL and fact.resource in KINDS:
+                self._items[fact.resource, fact.name, fact.at] = fact
+            yield fact
+
+    def collect_lists(self) -> Iterator[RecordedList]:
+        """Yield the lists of which the content of every item was recorded."""
+        for recorded in self._lists.values():
+            names = [(recorded.listing.resource, *item) for item in recorded.listing.items or ()]
+            if all(name in self._items for name in names):
+                recorded.items = [self._items[name] for name in names]
+                yield recorded
+
+    def _take_audited(self, request: Request) -> None:
+        span = self.span
+        span.last_revision = max(span.last_revision, request.at)
+        if not request.is_new or request.began < span.since:
+            return
+        span.first = span.first or request
+        while self._untimed:
+            self._untimed.pop().time = request.ended
+
+    def _take_listing(self, listing: Listing) -> None:
+        if listing.items is None or listing.page or listing.resource not in KINDS:
+            return
+        scope: str | None = listing.scope.namespace
+        if listing.scope.labels or listing.scope.fields:
+            scope = None
+        elif listing.stream != NO_STREAM:
+            stream = self._streams.opened[listing.stream]
+            scope = stream.namespace if stream.shows_all else None
+        kept = self._lists.get((listing.resource, scope))
+        # A list from before the logs stays if there is one: a later one lacks the earlier states of what has changed.
+        if kept is None or self.span.first is None:
+            recorded = self._lists[listing.resource, scope] = RecordedList(listing, scope)
+            self._untimed.append(recorded)
