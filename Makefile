@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray check docs benchmark mutants lock clean
+.PHONY: ci help setup verify adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-site check docs site benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -55,7 +55,7 @@ PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
 	$(PYTEST) -n auto
 
-LONG_TARGETS := pytest-long check verify test-ray test-newest
+LONG_TARGETS := pytest-long check verify test-ray test-newest test-site
 SKIPPED_TARGET = $(shell command -v $(NEWEST_PYTHON) > /dev/null || echo test-newest)
 
 test-long: compiled test-adapters  ## run the other tests, with all checks, the newest Python, the main job, and ray
@@ -114,9 +114,9 @@ test-newest: setup  ## run the quick tests on the newest supported Python (NEWES
 	$(NEWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
 	$(NEWEST)/bin/python -m pytest -q $(FAST)
 
-.venv/ray: requirements-ray.txt | setup
+.venv/ray .venv/site: .venv/%: requirements-%.txt | setup
 	rm -rf $@
-	$(RUN) pip --disable-pip-version-check install -q --no-compile --require-hashes --target $@ -r requirements-ray.txt
+	$(RUN) pip --disable-pip-version-check install -q --no-compile --require-hashes --target $@ -r $<
 
 # ray takes 270 MB, and contributors rarely need it.
 test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one on this machine
@@ -129,6 +129,12 @@ check: setup  ## format, lint, types
 
 docs: setup  ## generate the reference pages of the manual
 	$(RUN) tools.manual
+
+site: .venv/site  ## build the manual as a web site with search, in build/site
+	PYTHONPATH=.venv/site $(RUN) tools.site
+
+test-site: .venv/site  ## build the site, follow its links, and search it in Chromium
+	PYTHONPATH=.venv/site $(RUN) pytest -q -m 'not slow' tests/tools/test_site.py
 
 benchmark: setup  ## measure speed and memory (benchmarks/README.md)
 	for program in benchmarks/*.py; do echo "$$program"; $(RUN) benchmarks.$$(basename $$program .py) || exit 1; done
@@ -145,6 +151,7 @@ LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-heade
 lock:  ## pin requirements anew (needs uv)
 	$(LOCK) --group dev pyproject.toml -o requirements.txt
 	sed -n 's/^scale = \["\(.*\)"\]/\1/p' pyproject.toml | $(LOCK) -c requirements.txt - -o requirements-ray.txt
+	$(LOCK) --group site -c requirements.txt -o requirements-site.txt
 
 clean:  ## remove what the other targets made
 	rm -rf .venv .ns .mypy_cache .pytest_cache .ruff_cache .hypothesis build *.egg-info

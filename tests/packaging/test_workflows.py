@@ -45,10 +45,18 @@ def test_a_shard_must_exist(text):
         parse_shard(text)
 
 
-def test_workflows_can_only_read():
-    for workflow in WORKFLOWS.values():
+def test_workflows_can_only_read_except_to_publish_the_site():
+    writes = set()
+    for name, workflow in WORKFLOWS.items():
         assert workflow["permissions"] == {"contents": "read"}
-        assert not any("permissions" in job for job in workflow["jobs"].values())
+        for job, settings in workflow["jobs"].items():
+            writes |= {(name, job, scope) for scope, access in settings.get("permissions", {}).items() if access != "read"}
+    assert writes == {("site", "publish", "pages"), ("site", "publish", "id-token")}
+
+
+def test_the_site_is_published_only_on_request():
+    triggers = WORKFLOWS["site"][True]  # YAML 1.1 reads the key `on` as true.
+    assert list(triggers) == ["workflow_dispatch"]
 
 
 @pytest.mark.long

@@ -1,0 +1,31 @@
+"""Runs Zensical on a temporary copy of the pages."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import yaml
+
+from tools.site.navigation import read_navigation
+from tools.site.sources import copy_sources
+
+HERE = Path(__file__).parent
+
+
+def build_site(root: Path, site: Path, url: str | None = None) -> None:
+    """Replace the folder `site` by the manual of a repository. Only the sitemap and the page for 404 need its `url`."""
+    with tempfile.TemporaryDirectory() as name:
+        project = Path(name)
+        copy_sources(root, project / "docs")
+        shutil.copy(HERE / "manual.css", project / "docs")
+        settings = yaml.safe_dump({"nav": read_navigation(root), "site_url": url})
+        (project / "mkdocs.yml").write_text((HERE / "settings.yml").read_text() + settings)
+        command = [sys.executable, "-m", "zensical", "build", "--strict", "--config-file", str(project / "mkdocs.yml")]
+        if subprocess.run(command, check=False).returncode != 0:
+            raise SystemExit("Zensical could not build the site")
+        shutil.rmtree(site, ignore_errors=True)
+        shutil.copytree(project / "site", site)
