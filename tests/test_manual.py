@@ -69,3 +69,13 @@ def test_pages_that_code_mentions_exist() -> None:
 def test_an_index_links_every_page(index: str, pages: list[Path]) -> None:
     linked = {file for file, _ in links(DOCS / index)} | {(DOCS / index).resolve()}
     assert [page.name for page in pages if page.resolve() not in linked] == []
+
+
+def test_findings_say_whether_upstream_knows_them() -> None:
+    answers = re.findall(r"\(findings/.*\| (.*) \|$", (DOCS / "findings.md").read_text(), re.MULTILINE)
+    for page in DOCS.glob("findings/*.md"):
+        text = page.read_text()
+        assert "known upstream" in text.lower() or page.name == "recipes.md", page
+        answers += re.findall(r"^\| known upstream\? \| (.*)", text, re.MULTILINE)
+    assert answers
+    assert [answer for answer in answers if not answer.startswith(("yes", "partly", "no report found", "not checked"))] == []
