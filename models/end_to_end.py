@@ -65,8 +65,7 @@ ONLY_API_SERVERS = Hypothesis(
 end_to_end = Specification(
     "end_to_end",
     "With any number of members, API servers, crashes, partitions and leaders, also several at once, no acknowledged write is"
-    " lost, a write with an outdated resourceVersion changes nothing but what the named exceptions allow, and a pod is bound at"
-    " most once.",
+    " lost, and a pod is bound at most once. With three exceptions, a write with an outdated resourceVersion changes nothing.",
     (Member, Server, Request, Key, Content, Uid, Node, Index, Revision),
     universes=(
         {"member": 2, "server": 1, "request": 3, "key": 1, "content": 2, "uid": 2, "node": 2, "index": 3, "revision": 3},
