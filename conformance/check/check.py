@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import chain
@@ -20,10 +21,12 @@ from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.check.skipped import list_skipped_files
+from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.format import (
     AnyFormat,
     CannotBeJudged,
@@ -42,7 +45,15 @@ from kubeproof.conformance.run.format import (
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import list_unwrappings
-from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines, read_blocks, read_chunks
+from kubeproof.conformance.run.ndjson import (
+    SeveralFiles,
+    align_to_lines,
+    count_newlines,
+    is_regular_file,
+    open_archives_around,
+    read_blocks,
+    read_chunks,
+)
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, shortened
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
@@ -57,6 +68,7 @@ SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
 
+Recognised = tuple[Format | WholeFormat, bytes, Iterator[bytes]]
 Open = Callable[[], OpenedTrace | CheckedTrace]
 """Opens a trace for a streaming check, or checks it as a whole."""
 
@@ -76,7 +88,7 @@ def check_file(
     custom_controllers: Sequence[str] = (),
     jobs: int = 1,
 ) -> Result:
-    """Check a file or a folder. `format_` is the name of a format, or None to detect it by content.
+    """Check a file, a folder or an archive. `format_` is the name of a format, or None to detect it by content.
 
     With `all_violations`, the check continues after the first wrong response. `model` replaces the sequential model of a client
     history. `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has
@@ -86,7 +98,8 @@ def check_file(
     """
 
     def detect() -> tuple[str, Open]:
-        if Path(path).is_dir():
+        recognised = _recognise_file(path, format_, limits)
+        if recognised is None:
             folder = _recognise_folder(path, format_, limits)
             if release is not None:
                 raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {folder.name}")
@@ -94,7 +107,7 @@ def check_file(
                 folder = folder.with_model(model)
             keywords = _select_options(path, folder, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
             return folder.name, partial(_check_folder, folder, Path(path), limits, keywords)
-        row, first, blocks = _recognise(path, format_, limits)
+        row, first, blocks = recognised
         keywords = _select_options(path, row, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
         if release is not None:
             row = _with_release(path, row, release)
@@ -109,8 +122,20 @@ def check_file(
 
 
 def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> CheckedTrace:
-    judged = row.judge(folder, limits, **keywords)
-    return judged._replace(details=judged.details | CheckDetails(skipped_files=list_skipped_files(folder, judged.files)))
+    root = find_root(folder)
+    archive = get_archive(root)
+    # Only logs can be checked in part. A client history that lacks a client would seem to be wrong.
+    if archive and archive.damage and not row.takes_damage:
+        raise InvalidInput(str(archive.path), None, archive.damage)
+    return _name_skipped(row.judge(root, limits, **keywords), [folder])
+
+
+def _name_skipped(trace: CheckedTrace, folders: Sequence[Path]) -> CheckedTrace:
+    if not folders:
+        return trace
+    skipped = [name for folder in folders for name in list_skipped_files(find_root(folder), trace.files)]
+    skipped += trace.details.skipped_files or ()
+    return trace._replace(details=trace.details | CheckDetails(skipped_files=skipped))
 
 
 def _select_options(
@@ -181,7 +206,7 @@ def check_merged(
     places: list[Callable[[int], tuple[str, int]]] = []
 
     def detect() -> tuple[str, Open]:
-        found = [(path, *_recognise(path, format_, limits)) for path in paths]
+        found = [(path, *_recognise_merged(path, format_, limits)) for path in paths]
         row = found[0][1]
         for path, other, _, _ in found:
             if other.merge is None or other is not row:
@@ -198,7 +223,8 @@ def check_merged(
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
             keywords["clock_skew"] = clock_skew
         if isinstance(row, WholeFormat):
-            return row.name, partial(row.merge, recordings, limits, **keywords)
+            merge = partial(row.merge, recordings, limits, **keywords)
+            return row.name, lambda: _name_skipped(merge(), [*filter(is_folder, map(Path, paths))])
         merged = row.merge(recordings, limits, **keywords)
         if isinstance(merged, OpenedTrace):
             places.append(merged.place)
@@ -226,6 +252,7 @@ def _check(
 ) -> Result:
     """Check one input. `detect` returns its format and how to open it, and is called here so that its errors get a verdict."""
     started = time.perf_counter()
+    OPEN_ARCHIVES.clear()
     details = CheckDetails(format=format_, events=0, line=None, evidence=[], assumptions=0, properties={})
     try:
         limits.check()
@@ -357,13 +384,33 @@ def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected],
 def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderFormat:
     rows = [row for row in load_formats() if isinstance(row, FolderFormat) and format_ in (None, row.name)]
     for row in rows:
-        if row.recognises(Path(path), limits):
+        if row.recognises(find_root(Path(path)), limits):
             return row
     expected = " or ".join(row.contains for row in rows) or f"a file of the format {format_}"
+    if get_archive(Path(path)):
+        raise InvalidInput(path, None, f"expected {expected}, got an archive without: name one of its files, as ARCHIVE/FILE")
     raise InvalidInput(path, None, f"expected {expected}, got a folder without")
 
 
-def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format | WholeFormat, bytes, Iterator[bytes]]:
+def _recognise_file(path: str, format_: str | None, limits: Limits) -> Recognised | None:
+    """Recognise a file. Return None for a folder, or for an archive that must be read as one."""
+    open_archives_around(path, limits)
+    if not is_folder(Path(path)):
+        with suppress(SeveralFiles):
+            return _recognise(path, format_, limits)
+    return None
+
+
+def _recognise_merged(path: str, format_: str | None, limits: Limits) -> Recognised:
+    if recognised := _recognise_file(path, format_, limits):
+        return recognised
+    for row in load_formats():
+        if isinstance(row, WholeFormat) and row.merges_folders and format_ in (None, row.name):
+            return row, b"", iter(())
+    raise InvalidInput(path, None, f"expected a file of the format {format_}, got a folder")
+
+
+def _recognise(path: str, format_: str | None, limits: Limits) -> Recognised:
     """Return the first format that recognises a line, that line, and the file's text or its unwrapped events.
 
     A format that merely `accepts` the text, as for an ordinary log, is the fallback if no trace starts soon after it. A pipe
@@ -385,7 +432,7 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
 
     def rewind() -> Iterator[bytes]:
         """Return the text from its start, which may have a CSV header. A pipe has lost that unless a format accepted it soon."""
-        if lines_dropped and path != "-" and Path(path).is_file():
+        if lines_dropped and is_regular_file(path):
             return read_blocks(path, limits)
         return chain((b"\n" * lines_dropped + buffered,), blocks)
 

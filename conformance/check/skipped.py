@@ -10,6 +10,8 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
+from kubeproof.conformance.run.folders import find_paths, is_folder
+
 
 def list_skipped_files(folder: Path, recognised: Sequence[str]) -> list[str]:
     """Return the other files, relative to the folder. A subfolder without any recognised file is one entry."""
@@ -19,11 +21,11 @@ def list_skipped_files(folder: Path, recognised: Sequence[str]) -> list[str]:
     skipped = []
     waiting = [folder]
     while waiting:
-        for path in waiting.pop().glob("*"):
+        for path in find_paths(waiting.pop(), "*"):
             real = os.path.realpath(path)
             if real not in known and real not in parents:
-                slash = "/" if os.path.isdir(path) else ""
+                slash = "/" if is_folder(path) else ""
                 skipped.append(f"{path.relative_to(folder)}{slash}")
-            elif real in parents and not path.is_symlink():  # Jepsen's `latest` repeats a folder
+            elif real in parents and not os.path.islink(path):  # Jepsen's `latest` repeats a folder
                 waiting.append(path)
     return sorted(skipped)

@@ -7,7 +7,6 @@ sentences. It reads ordinary lines again, so that a click on the page can show t
 
 from __future__ import annotations
 
-import os
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -22,7 +21,7 @@ from kubeproof.conformance.report.fields import get_incident
 from kubeproof.conformance.report.results import INDENT, format_check_result, format_write_diff, make_printable
 from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import PropertyViolation
-from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
@@ -146,7 +145,7 @@ def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:
 
 def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:
     """Yield the wanted lines of a file. Standard input and pipes cannot be read again, nor can a line that is a whole export."""
-    if path != "-" and os.path.isfile(path):
+    if is_regular_file(path):
         with suppress(InvalidInput):
             yield from _select_lines(read_blocks(path), wanted)
 

@@ -5,7 +5,7 @@ catalogue.py. So check/ needs to know no system. There are three kinds of record
 
 - Format streams: a Reader yields events, and a Checker takes them one by one, raising Rejected at a violation.
 - WholeFormat is for checks that need the entire file, such as linearizability. Its function returns a `CheckedTrace`.
-- FolderFormat is the same for a folder.
+- FolderFormat is the same for a folder or an archive (folders.py).
 """
 
 from __future__ import annotations
@@ -167,6 +167,8 @@ class WholeFormat(NamedTuple):
     """Whether its functions also take `invariants`, `cache_lag_s`, `scheduler_profiles`, `custom_controllers` and `jobs`."""
     is_supplement: Callable[[bytes], bool] = lambda _: False
     """Whether the first bytes of a file are those of one that is merged with the other paths, even without --merge."""
+    merges_folders: bool = False
+    """Whether `merge` also takes folders and archives, each as a Recording without blocks."""
 
 
 class FolderFormat(NamedTuple):
@@ -178,6 +180,8 @@ class FolderFormat(NamedTuple):
     contains: str
     takes_invariants: bool = False
     with_model: Callable[[Any], FolderFormat] | None = None
+    takes_damage: bool = False
+    """Whether it checks what is left of a damaged archive, and reports the rest as a gap."""
 
 
 AnyFormat = Format | WholeFormat | FolderFormat

@@ -16,14 +16,17 @@ import select
 import sys
 import time
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from functools import lru_cache
 from io import FileIO
-from itertools import chain
+from itertools import chain, islice
+from pathlib import PurePath
 from typing import Any, Generic, TypeVar
 
 import msgspec
 from msgspec import inspect
 
+from kubeproof.conformance.run.archives import OPEN_ARCHIVES, SIGNATURE_BYTES, Archive, is_archive
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.packed import Damaged, decompress_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -83,15 +86,86 @@ def join_chunks(path: str, chunks: Iterator[bytes]) -> bytes:
     return bytes(text)
 
 
+class SeveralFiles(InvalidInput):
+    """A file is an archive that must be read as a folder. It stays open for that (folders.py)."""
+
+
 def read_chunks(path: str, limits: Limits) -> Iterator[bytes]:
-    """Yield the text as `read_blocks` does, but in chunks that may end within a line."""
+    """Yield the text as `read_blocks` does, but in chunks that may end within a line.
+
+    The path may lead into an archive. An archive with one file stands for that file, and any other raises SeveralFiles.
+    """
     try:
-        with _open(path) as file:
-            yield from _transcode_to_utf8(decompress_blocks(_Source(file, path, limits), BLOCK_BYTES))
+        yield from _transcode_to_utf8(_unpack(path, open_archives_around(path, limits), limits))
     except Damaged as error:
         raise InvalidInput(path, None, str(error)) from error
     except (OSError, ValueError) as error:
         raise InvalidInput(path, None, f"cannot be read: {getattr(error, 'strerror', None) or error}") from error
+
+
+def is_regular_file(path: str | PurePath) -> bool:
+    """Return whether a path is a file on disk or in an archive, which unlike a pipe can be read again."""
+    try:
+        archive = open_archives_around(str(path), Limits())
+    except InvalidInput:
+        return False
+    if archive:
+        return PurePath(path) in archive.files
+    return path != "-" and os.path.isfile(path)
+
+
+def open_archives_around(path: str, limits: Limits) -> Archive | None:
+    """Open the archives into which a path leads, and return the innermost. Raises InvalidInput."""
+    if os.path.lexists(path):
+        return None
+    archive = None
+    for parent in reversed(PurePath(path).parents):
+        is_file = parent in archive.files if archive else os.path.isfile(parent)
+        if is_file and parent not in OPEN_ARCHIVES:
+            with suppress(SeveralFiles):
+                next(read_chunks(str(parent), limits))
+        archive = OPEN_ARCHIVES.get(parent, archive)
+    return archive
+
+
+def _unpack(path: str, outer: Archive | None, limits: Limits) -> Iterator[bytes]:
+    """Yield the contents of a file, or of the only file in it. `outer` is the archive that has it."""
+    blocks = _read_member(outer, PurePath(path), limits) if outer else _read_file(path, limits)
+    start = next(blocks, b"")
+    # A pipe may deliver a header in pieces. Lines of text are passed on immediately.
+    while len(start) < SIGNATURE_BYTES and b"\n" not in start and (more := next(blocks, b"")):
+        start += more
+    blocks = chain((start,), blocks)
+    if not is_archive(start):
+        yield from blocks
+        return
+    archive = Archive(PurePath(path), start, blocks, outer)
+    try:
+        yield from _unpack(_get_only_file(archive), archive, limits)
+    except SeveralFiles:
+        OPEN_ARCHIVES[archive.path] = archive
+        raise
+
+
+def _get_only_file(archive: Archive) -> str:
+    if len(archive.files) == 1 and not archive.damage:
+        return str(next(iter(archive.files)))
+    names = ", ".join(str(file.relative_to(archive.path)) for file in islice(archive.files, 5))
+    problem = archive.damage or f"expected one file in the {archive.kind} archive, got {len(archive.files)}: {names}"
+    raise SeveralFiles(str(archive.path), None, problem)
+
+
+def _read_file(path: str, limits: Limits) -> Iterator[bytes]:
+    with _open(path) as file:
+        yield from decompress_blocks(_Source(file, path, limits), BLOCK_BYTES)
+
+
+def _read_member(archive: Archive, path: PurePath, limits: Limits) -> Iterator[bytes]:
+    if path not in archive.files:
+        raise Damaged(f"cannot be read: {archive.path} has no such file")
+    for block in archive.read(path, BLOCK_BYTES):
+        limits.check()
+        yield block
 
 
 def _open(path: str) -> FileIO:
@@ -151,8 +225,6 @@ def _transcode_to_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
     first = next(blocks, b"")
     while len(first) < 4 and (more := next(blocks, b"")):
         first += more
-    if first[257:262] == b"ustar":
-        raise Damaged("expected a trace or a log, got a tar archive: unpack it first")
     blocks = chain((first,), blocks)
     for begin, encoding in _ENCODINGS:
         if first.startswith(begin):

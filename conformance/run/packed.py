@@ -1,4 +1,4 @@
-"""Decompresses input files as a stream: gzip, xz, zstd, bzip2, and zip archives with one file.
+"""Decompresses input files as a stream: gzip, xz, zstd and bzip2.
 
 Logs and CI artifacts usually arrive compressed, and may come through a pipe, so the format is recognised by its magic bytes and
 not by a file name. Truncated data is an error, so that part of a trace is not checked as if it were all. ndjson.py reads every
@@ -11,11 +11,8 @@ import bz2
 import gzip
 import lzma
 import sys
-import tempfile
-import zipfile
 import zlib
 from collections.abc import Callable, Iterator
-from shutil import copyfileobj
 from typing import Any, BinaryIO, NamedTuple, Protocol, cast
 
 # Decompress zstd in small pieces: the output may be 30,000 times as large.
@@ -54,7 +51,7 @@ def _decompress(packing: _Compression, source: Source, size: int) -> Iterator[by
     """Yield the contents, and translate each library's errors for bad data into Damaged."""
     try:
         yield from packing.contents(cast(BinaryIO, source), size)
-    except (EOFError, zlib.error, lzma.LZMAError, zipfile.BadZipFile) as error:
+    except (EOFError, zlib.error, lzma.LZMAError) as error:
         raise Damaged(f"expected whole {packing.name} data: {error}") from error
     except OSError as error:
         if error.errno is not None:  # the file cannot be read
@@ -117,29 +114,10 @@ def _import_zstd() -> tuple[Callable[[], Any], type[Exception]]:
     return zstandard.ZstdDecompressor().decompressobj, zstandard.ZstdError
 
 
-def _read_zip(file: BinaryIO, size: int) -> Iterator[bytes]:
-    """Yield the only file of an archive, which may be compressed again. The list of files is at the end, so we need a copy."""
-    with tempfile.TemporaryFile() as copy:
-        copyfileobj(file, copy)
-        with zipfile.ZipFile(copy) as archive:
-            files = [each for each in archive.infolist() if not each.is_dir()]
-            if len(files) != 1:
-                names = ", ".join(each.filename for each in files[:5])
-                raise Damaged(f"expected one file in the zip archive, got {len(files)}: {names}")
-            if files[0].flag_bits & 1:
-                raise Damaged(f"expected a zip archive without a password, {files[0].filename} has one")
-            with cast(zipfile.ZipExtFile, archive.open(files[0])) as member:
-                if member.peek(len(_ZIP_MAGIC)).startswith(_ZIP_MAGIC):
-                    raise Damaged("expected a trace or a log in the zip archive, got another archive")
-                yield from decompress_blocks(member, size)
-
-
-_ZIP_MAGIC = b"PK\x03\x04"
 _COMPRESSIONS = (
     _Compression("gzip", b"\x1f\x8b", _read_gzip),
     _Compression("xz", b"\xfd7zXZ\0", _read_xz),
     _Compression("zstd", b"\x28\xb5\x2f\xfd", _read_zstd),
     _Compression("bzip2", b"BZh", _read_bzip2),
-    _Compression("zip", _ZIP_MAGIC, _read_zip),
 )
 _LONGEST_MAGIC = max(len(packing.magic) for packing in _COMPRESSIONS)

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import make_run_format
@@ -19,7 +20,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 
 def _is_report(folder: Path, _: Limits) -> bool:
-    return any(folder.glob("client-*/operations.json*"))
+    return any(find_paths(folder, "client-*/operations.json*"))
 
 
 def _check_report(folder: Path, limits: Limits) -> CheckedTrace:

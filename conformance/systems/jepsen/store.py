@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from kubeproof.conformance.run.folders import find_paths
+from kubeproof.conformance.run.ndjson import is_regular_file
+
 NAMES = ("history.edn", "history.edn.gz", "history.json", "history.json.gz")
 
 
@@ -17,13 +20,15 @@ def find_histories(folder: Path) -> list[Path]:
     """
     if own := _find_history(folder):
         return [own]
-    if any(path.is_file() for path in folder.glob("[!.]*")):  # a store has only folders, so these are other recordings
+    if any(
+        is_regular_file(path) for path in find_paths(folder, "[!.]*")
+    ):  # a store has only folders, so these are other recordings
         return []
     found: dict[Path, Path] = {}
-    for child in sorted(folder.glob("[!.]*"), key=_rank_links_last):
+    for child in sorted(find_paths(folder, "[!.]*"), key=_rank_links_last):
         tests = [child]
         if not _find_history(child):
-            tests = sorted(child.glob("[!.]*"), key=_rank_links_last)
+            tests = sorted(find_paths(child, "[!.]*"), key=_rank_links_last)
         for test in tests:
             if history := _find_history(test):
                 found.setdefault(history.resolve(), history)
@@ -35,4 +40,4 @@ def _rank_links_last(path: Path) -> tuple[bool, Path]:
 
 
 def _find_history(test: Path) -> Path | None:
-    return next((path for name in NAMES for path in test.glob(name) if path.is_file()), None)
+    return next((path for name in NAMES for path in find_paths(test, name) if is_regular_file(path)), None)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from kubeproof.conformance.run.folders import measure_file
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_chunks
@@ -28,7 +29,7 @@ COMPRESSION_RATIO = 10
 def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> CheckedTrace | None:
     """Check a long report. Returns None if the fast path does not apply."""
     files = [find_client_files(folder, name) for name in ("operations.json", "serializable.json", "watch.json")]
-    length = sum(path.stat().st_size * (COMPRESSION_RATIO if path.suffix == ".gz" else 1) for paths in files for path in paths)
+    length = sum(measure_file(path) * (COMPRESSION_RATIO if path.suffix == ".gz" else 1) for paths in files for path in paths)
     if length < least or has_log(folder):
         return None
     if length < least * UNCACHED_FACTOR and not _is_cached():

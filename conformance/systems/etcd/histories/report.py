@@ -19,8 +19,9 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error, read_text
+from kubeproof.conformance.run.ndjson import explain_validation_error, is_regular_file, read_text
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, PUT, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
@@ -40,8 +41,8 @@ class _Traffic(msgspec.Struct):
 
 def find_client_files(folder: Path, name: str) -> list[Path]:
     """Return the file with this name of each client, compressed or not."""
-    paths = (client / variant for client in folder.glob("client-*") for variant in (name, f"{name}.gz"))
-    return sorted(path for path in paths if path.is_file())
+    paths = (client / variant for client in find_paths(folder, "client-*") for variant in (name, f"{name}.gz"))
+    return sorted(path for path in paths if is_regular_file(path))
 
 
 def list_report_files(folder: Path) -> list[Path]:
@@ -92,17 +93,19 @@ def has_log(folder: Path) -> bool:
 
 def _find_log_files(folder: Path) -> list[Path]:
     saved = _find_saved_log(folder)
-    return [saved] if saved else [*folder.glob("server-*/member/wal/*.wal*")]
+    return [saved] if saved else find_paths(folder, "server-*/member/wal/*.wal*")
 
 
 def _find_saved_log(folder: Path) -> Path | None:
-    return next((path for path in (folder / "persisted.json", folder / "persisted.json.gz") if path.is_file()), None)
+    return next((path for path in (folder / "persisted.json", folder / "persisted.json.gz") if is_regular_file(path)), None)
 
 
 def has_unique_revisions(folder: Path, limits: Limits) -> bool:
     """Return whether every request of the traffic changed at most one key."""
     traffic = folder / "traffic.json"
-    return traffic.is_file() and any(entry.expect_unique_revision for entry in read_objects(str(traffic), _Traffic, limits))
+    return is_regular_file(traffic) and any(
+        entry.expect_unique_revision for entry in read_objects(str(traffic), _Traffic, limits)
+    )
 
 
 def _select_checkable(operations: list[Operation], locations: _Locations) -> list[Operation]:

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -51,7 +52,7 @@ class _Entry(NamedTuple):
 
 def read_committed_requests(folder: Path, limits: Limits) -> list[Request] | None:
     """Return the requests in the members' logs, or None if these do not reach back to the first entry. Raises InvalidInput."""
-    members = [_read_member_log(sorted(wal.glob("*.wal*")), limits) for wal in folder.glob("server-*/member/wal")]
+    members = [_read_member_log(find_paths(wal, "[!.]*.wal*"), limits) for wal in find_paths(folder, "server-*/member/wal")]
     logs = [entries for entries, _ in members if entries]
     committed = max((commit for _, commit in members), default=0)
     found: list[Request] = []

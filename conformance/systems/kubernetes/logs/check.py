@@ -126,8 +126,6 @@ def _open_all(
             supplements.append(Recording(path, copy))
         if found := open_source(path, own, components, limits):
             sources.append(found)
-    if dumps and not sources and not components.paths:
-        raise InvalidInput(dumps[0].path, None, "expected an audit log with this snapshot, found none")
     return sources, supplements
 
 

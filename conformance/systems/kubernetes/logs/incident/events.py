@@ -6,7 +6,6 @@ draws from here. The verdict is decided by then, so what cannot be read again, s
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import datetime
@@ -17,7 +16,7 @@ from msgspec import Raw, Struct
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
@@ -136,7 +135,7 @@ def decode_body(body: bytes) -> dict[str, Any]:
 
 def _read_lines(path: str) -> Iterator[tuple[int, bytes]]:
     """Yield the events without their prefixes and envelopes, each with its line in the file."""
-    if path == "-" or not os.path.isfile(path):
+    if not is_regular_file(path):
         return
     limits = Limits()
     with suppress(InvalidInput, Incomplete):

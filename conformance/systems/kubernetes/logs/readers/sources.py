@@ -37,14 +37,17 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
     StreamReader,
     WatchReader,
     is_list,
+    is_watched,
     join_indented_objects,
 )
+from kubeproof.conformance.systems.kubernetes.logs.readers.yaml_events import convert_yaml_events, has_yaml_events
 
 LINES_PER_FILE = 1 << 32
 """More lines than any file has. A `place` is the file's number times this, plus the line number."""
 RECOGNISED_LINES = 1000
 """After this many lines of other text, a file is taken for an ordinary log."""
 _OF_KUBECTL = re.compile(rb'\s*\{\s*"(?:apiVersion|kind|type|object)"')
+_LIST = re.compile(rb'"kind": ?"\w*List"')
 
 
 KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
@@ -92,6 +95,9 @@ def open_source(path: str, chunks: Iterator[bytes], components: ComponentLogs, l
         export = Export(path, components.scan_export(path, chain((first,), chunks), limits))
         return Source(path, export.generate_blocks(), AuditReader, export, provider=recognize_export(first))
     blocks = align_to_lines(chain((first,), chunks), path, limits)
+    if has_yaml_events(first):
+        export = Export(path, convert_yaml_events(path, blocks))
+        return Source(path, export.generate_blocks(), AuditReader, export)
     if _has_indented_objects(first):
         blocks = join_indented_objects(blocks)
     found: list[tuple[type[Any], Unwrap, bytes]] = []
@@ -110,7 +116,7 @@ def _has_indented_objects(start: bytes) -> bool:
     """Whether a file has pretty-printed objects for a reader. Other indented JSON may be an export of ordinary logs."""
     if not start.lstrip().startswith((b"{\n", b"{\r")):
         return False
-    return bool(_OF_KUBECTL.match(start) or _find_reader(next(join_indented_objects(iter((start,))))))
+    return bool(_OF_KUBECTL.match(start) or find_reader(next(join_indented_objects(iter((start,))))))
 
 
 def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[Any], Unwrap, bytes]]) -> Iterator[bytes]:
@@ -120,7 +126,7 @@ def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[An
     with suppress(Incomplete):
         for block in blocks:
             # An API server may print its audit log among its own lines.
-            if (passed < RECOGNISED_LINES or b"auditID" in block) and (reading := _find_reader(block)):
+            if (passed < RECOGNISED_LINES or b"auditID" in block) and (reading := find_reader(block)):
                 found.append((*reading, b"\n" * passed + block))
                 return
             # If its backend fails, it prints a summary of each lost event (k8s.io/apiserver, pkg/audit/metrics.go).
@@ -148,7 +154,7 @@ def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: Component
 def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
     """Raise InvalidInput for audit events in a form that no reader knows. Skipping them might hide a violation."""
     if (at := find_audit_event(block)) >= 0:
-        problem = "expected audit events as JSON, got another form, such as CSV, YAML or flattened keys: export them as JSON"
+        problem = "expected audit events as JSON, got another form, such as CSV or flattened keys: export them as JSON"
         raise InvalidInput(path, line + count_newlines(block[:at]), problem)
 
 
@@ -158,12 +164,27 @@ def find_audit_event(block: bytes) -> int:
     return stage if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block) else -1
 
 
-def _find_reader(block: bytes) -> tuple[type[Any], Unwrap] | None:
-    for line in block.split(b"\n"):
+def find_reader(block: bytes) -> tuple[type[Any], Unwrap] | None:
+    """Return the reader of the first line that one understands, and how to take such lines out of the text around them."""
+    lines = block.lstrip(b"\r\n").split(b"\n")
+    for number, line in enumerate(lines):
         for text, unwrap in list_unwrappings(line):
-            if reader := detect_reader(text):
+            reader = detect_reader(text)
+            if reader is StreamReader and not is_watched(text, is_quoted=number > 0 and text != line):
+                continue
+            if reader:
                 return reader, iter if text == line else unwrap
     return None
+
+
+def starts_with_events(start: bytes) -> bool:
+    """Return whether a file that starts like this is a log of requests or changes, as opposed to a list or an ordinary log."""
+    if is_export(start):
+        return True
+    if _has_indented_objects(start):
+        start = next(join_indented_objects(iter((start,))))
+    reading = find_reader(start)
+    return reading is not None and not (reading[0] is StreamReader and _LIST.search(start))
 
 
 class Sources:

@@ -264,6 +264,17 @@ class _StreamLine(Fields, frozen=True):
     kind: str = ""
 
 
+def is_watched(line: bytes, *, is_quoted: bool) -> bool:
+    """Return whether a line with the fields of an event or an object is from a watch. It `is_quoted` if text precedes it.
+
+    Logs and annotations quote objects, too. A manifest has no resourceVersion, and the `type` of an event is one of a few.
+    """
+    fields = msgspec.json.decode(line, type=dict[str, Raw])
+    if "metadata" in fields:
+        return not is_quoted and b'"resourceVersion"' in line
+    return b'"metadata"' in line or bytes(fields["type"]).strip(b'"').decode(errors="replace") in (*CHANGES, BOOKMARK)
+
+
 class StreamReader:
     """Reads one watch, which may have a selector: events as a server sends them, or objects as kubectl prints them."""
 

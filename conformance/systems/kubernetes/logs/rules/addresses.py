@@ -6,6 +6,8 @@ may lack the deletion of the first. It becomes a violation once they prove that 
 
 from __future__ import annotations
 
+from ipaddress import ip_address
+
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Service
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
@@ -29,7 +31,7 @@ class Addresses(Rule):
             return
         spec = version.object.spec
         ledger = self._ledger
-        addresses = {ip: 1 for ip in (spec.cluster_ip, *(spec.cluster_ips or ())) if ip not in ("", "None")}
+        addresses = {ip: 1 for ip in (spec.cluster_ip, *(spec.cluster_ips or ())) if _is_address(ip)}
         claim = ledger.claims.get(version.life)
         if claim is not None and claim.amounts == addresses:
             claim.version = version
@@ -54,3 +56,12 @@ class Addresses(Rule):
             is_proven=lambda: proven() > 1,
             lacks="recorded watch of services",
         )
+
+
+def _is_address(text: str) -> bool:
+    """Return whether a text is an IP address. A headless Service has "None", and a support bundle has "***HIDDEN***"."""
+    try:
+        ip_address(text)
+    except ValueError:
+        return False
+    return True

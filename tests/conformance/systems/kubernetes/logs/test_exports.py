@@ -232,19 +232,36 @@ def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict, kept):
         lambda events: (
             "@timestamp,@message\n" + "".join('0,"{}"\n'.format(json.dumps(each).replace('"', '""')) for each in events)
         ),
-        lambda events: yaml.safe_dump(events),
         lambda _: 'first\n2026-01-01T00:00:00Z AUDIT: id="7f41" stage="ResponseComplete" method="update"\n',
         lambda events: lines({f"audit.{name}": value for name, value in each.items()} for each in events),
     ],
-    ids=["CSV", "YAML", "legacy", "flattened"],
+    ids=["CSV", "legacy", "flattened"],
 )
 def test_events_in_an_unknown_form_are_not_skipped(tmp_path, wrap):
     (tmp_path / "sound.log").write_text(lines(SOUND))
     (tmp_path / "other").write_text(wrap(UNFENCED))
     result = check_file(str(tmp_path), None, Limits())
-    assert result.verdict is Verdict.INVALID
-    assert "other:" in result.message
-    assert check_file(str(tmp_path / "other"), None, Limits()).message == result.message
+    alone = check_file(str(tmp_path / "other"), None, Limits())
+    assert (result.verdict, alone.verdict) == (Verdict.UNKNOWN, Verdict.INVALID)
+    assert "other:" in alone.message
+    assert alone.message in result.message
+
+
+@pytest.mark.parametrize(
+    "dump",
+    [
+        yaml.safe_dump,
+        yaml.safe_dump_all,
+        lambda events: yaml.safe_dump({"apiVersion": "audit.k8s.io/v1", "items": events, "kind": "EventList"}),
+    ],
+    ids=["sequence", "documents", "EventList"],
+)
+@pytest.mark.parametrize("events", [SOUND, UNFENCED], ids=["sound", "unfenced"])
+def test_events_in_yaml_get_the_verdicts_of_their_json(tmp_path, dump, events):
+    (tmp_path / "json").write_text(lines(events))
+    (tmp_path / "yaml").write_text(dump(json.loads(json.dumps(events))))
+    expected, got = (check_file(str(tmp_path / name), None, Limits()).details for name in ("json", "yaml"))
+    assert (got.properties, got.events) == (expected.properties, expected.events)
 
 
 def test_the_api_servers_own_log_is_skipped(tmp_path):

@@ -129,7 +129,7 @@ LOSES_EVENTS = "loses audit events, since its audit backend fails"
 
 # A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
 PATTERNS = (
-    _pattern(Kind.HEADING, "==> ", r"^==> (?P<other>.{1,1024}) <==$"),  # head and tail
+    _pattern(Kind.HEADING, "==> ", r"^(?:\* )?==> (?P<other>.{1,1024}) <==$"),  # head, tail and minikube
     _pattern(Kind.HEADING, "==== START logs", r"^==== START logs for container \S+ of pod \S{1,63}/(?P<other>\S+)"),  # kubectl
     _pattern(Kind.HINT, "Error in audit plugin", "", LOSES_EVENTS),
     _pattern(Kind.TEMPORARY, "Starting temporary etcd"),

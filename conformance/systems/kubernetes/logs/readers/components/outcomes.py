@@ -17,6 +17,7 @@ MONOTONE_TERM = "monotone_term"
 DURABLE = "durable_state"
 UP_TO_DATE = "vote_up_to_date"
 SAME_HASH = "same_hash"
+OF_RAFT = (ELECTION_SAFETY, ONE_VOTE, MONOTONE_TERM, DURABLE, UP_TO_DATE, SAME_HASH)
 
 
 @dataclass(slots=True)

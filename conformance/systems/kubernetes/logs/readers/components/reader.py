@@ -9,7 +9,6 @@ A recognized message without a time or a subject cannot be checked. It is kept a
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
@@ -17,7 +16,7 @@ from pathlib import PurePath
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
@@ -103,7 +102,7 @@ class ComponentLogs:
             yield chunk
         if not is_mixed:
             return
-        if path == "-" or not os.path.isfile(path):
+        if not is_regular_file(path):
             raise InvalidInput(path, None, "expected a file: an export of both audit events and other logs is read twice")
         self.read(path, read_blocks(path, limits))
 
