@@ -119,9 +119,18 @@ def _find_description(source: str | Printed, limits: Limits) -> Document | None:
     return first
 
 
+def _require_distinct_keys(given: Description) -> None:
+    """Reject what is given twice under keys that differ for YAML."""
+    for component, flags in given.flags.items():
+        for name in flags:
+            if name.startswith("-") and name.lstrip("-") in flags:
+                raise reject_key(("flags", component, name), "expected this flag once, with or without dashes")
+
+
 def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], limits: Limits) -> Question:
     locate = partial(os.path.join, os.path.dirname(origin.file))
     found = discover([*sources, *map(locate, given.sources)], limits)
+    _require_distinct_keys(given)
     flags = found.flags | {
         (component, name.lstrip("-")): make_flag(value, origin.file, origin.find_line("flags", component, name))
         for component, own in given.flags.items()

@@ -76,6 +76,10 @@ class Surroundings(NamedTuple):
     def parse(cls, network: str, stubs: Iterable[str]) -> Surroundings:
         """Read the values of both options. Raises InvalidInput."""
         parsed = tuple(map(Stub.parse, stubs))
+        by_address: dict[tuple[str, int], Stub] = {}
+        for stub in parsed:
+            if by_address.setdefault((stub.name, stub.port), stub) != stub:
+                raise InvalidInput("--stub", None, f"{stub.text.partition('=')[0]} is given twice: expected one stub for it")
         if network == "loopback":
             return cls("loopback", parsed)
         if network != "host":

@@ -148,6 +148,8 @@ def parse_invariant_options(always: Iterable[str], eventually: Iterable[str]) ->
             name, _, expression = text.partition("=")
             if not (expression and NAME.fullmatch(name.strip())):
                 raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
+            if any(invariant.name == name.strip() for invariant in found):
+                raise InvalidInput(f"--{when}", None, f"{name.strip()} is given twice: expected another name")
             found += read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
     return tuple(found)
 

@@ -149,7 +149,8 @@ def _parse_size(text: str | None) -> dict[str, str]:
             is_valid = False
         if not is_valid:
             raise InvalidInput("--node-size", None, f"expected resources such as cpu=4,memory=16Gi, got {part!r}")
-        size[name] = amount
+        if size.setdefault(name, amount) != amount:
+            raise InvalidInput("--node-size", None, f"{name} is given twice: expected it once, got {size[name]} and {amount}")
     return size
 
 
