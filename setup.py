@@ -9,11 +9,12 @@ folders = find_packages(include=["models*", "impl*", "conformance*"])
 traces = [".".join(("kubeproof", *path.parts)) for path in Path("traces").glob("**") if path.is_dir()]
 setup(
     script_name="setup.py",  # which is left out of the package, though it lies in its folder
-    packages=["kubeproof", *(f"kubeproof.{name}" for name in folders), *traces],
+    packages=["kubeproof", *(f"kubeproof.{name}" for name in folders), *traces, "kubeproof.docs"],
     package_dir={"kubeproof": "."},
     package_data={
         "kubeproof": ["py.typed"],
         **{name: ["*.*"] for name in traces},
+        "kubeproof.docs": ["**/*.md"],  # `kubeproof help` reads the manual.
         "kubeproof.models": ["hints/*.json"],
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],

@@ -381,6 +381,15 @@ def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected],
 # ---- formats
 
 
+def detect_format(path: str, limits: Limits) -> str | None:
+    """Return the format of a file or a folder without checking it, or None if it has none. Raises LimitReached."""
+    try:
+        row = _recognise_folder(path, None, limits) if Path(path).is_dir() else _recognise(path, None, limits)[0]
+    except InvalidInput:
+        return None
+    return row.name
+
+
 def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderFormat:
     rows = [row for row in load_formats() if isinstance(row, FolderFormat) and format_ in (None, row.name)]
     for row in rows:

@@ -8,10 +8,12 @@ command is its `--help`, from which docs/reference/commands.md is generated.
 
 import sys
 
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.platforms import UNSUPPORTED, is_supported
 
 if is_supported():
-    from kubeproof.conformance.cli.main import main
+    with pause_collector():
+        from kubeproof.conformance.cli.main import main
 else:
 
     def main() -> None:

@@ -11,8 +11,11 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.completion import (
+    make_id_completer,
+)
 from kubeproof.conformance.cli.options import add_common_options, cluster_option, jobs_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.exploration import format_bug
@@ -21,14 +24,8 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _list_bug_names() -> list[str]:
-    from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped
-
-    return [path.stem for path in list_shipped(BUGS)]
-
-
 @click.command(cls=Command, manual="reference/bugs.md")
-@click.argument("ids", metavar="ID...", nargs=-1, shell_complete=make_completer(_list_bug_names))
+@click.argument("ids", metavar="ID...", nargs=-1, shell_complete=make_id_completer("bug", manual.SCENARIOS))
 @click.option("--list", "list_", is_flag=True, help="List the bugs: reference, cause, and the violated property.")
 @jobs_option
 @cluster_option

@@ -1,4 +1,4 @@
-"""The class of all commands, which gives them the same layout of help and the same treatment of repeated options.
+"""The class of all commands, which gives them the same help, and the same treatment of repeated options and wrong files.
 
 The help has a command's own options first, then the common ones. An option has one spelling there. Its aliases, such as a
 former name, keep working for scripts, and are only named in a last section.
@@ -6,11 +6,18 @@ former name, keep working for scripts, and are only named in a last section.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Sequence
 from copy import copy
 from typing import Any
 
 import click
+
+from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.run.verdict import InvalidInput
+
+HAS_REJECTED = "kubeproof.has_rejected"
 
 
 class Option(click.Option):
@@ -51,6 +58,22 @@ class Command(click.Command):
                     # The values are not repeated, since one may have a password.
                     click.echo(f"Warning: {flag} is given {times}, and only its last value counts", err=True)
         return super().parse_args(ctx, args)
+
+    def invoke(self, ctx: click.Context) -> Any:
+        """Run the command. If it has rejected an input, name the commands that read its files."""
+        try:
+            code = super().invoke(ctx)
+        except InvalidInput as error:
+            if hints := _list_hints(ctx):
+                where, line, problem = error.args
+                raise InvalidInput(where, line, "; ".join([problem, *hints])) from error
+            raise
+        except click.UsageError as error:
+            error.message = "; ".join([error.message, *_list_hints(ctx)])
+            raise
+        if ctx.meta.get(HAS_REJECTED) and (hints := _list_hints(ctx)):
+            print_text(hints, sys.stderr)
+        return code
 
     def _collect_values(self, ctx: click.Context, args: Sequence[str]) -> Iterator[tuple[str, list[object]]]:
         """Yield each given option that takes one value with all its values, by parsing as if it were repeatable."""
@@ -94,11 +117,23 @@ class Command(click.Command):
         formatter.write_text(point_to_manual(self.manual))
 
 
+def note_rejection() -> None:
+    """Tell the running command, if there is one, that an input was of no use."""
+    if context := click.get_current_context(silent=True):
+        context.meta[HAS_REJECTED] = True
+
+
+def _list_hints(context: click.Context) -> list[str]:
+    from kubeproof.conformance.cli.wrong_files import list_hints
+
+    return [make_printable(hint) for hint in list_hints(context)]
+
+
 def is_common(option: click.Parameter) -> bool:
     """Return whether an option is one of those that docs/command-line.md describes for all commands."""
     return isinstance(option, Option) and option.is_common
 
 
 def point_to_manual(page: str) -> str:
-    """Return the last sentences of a help text."""
-    return f"`kubeproof help ID` explains any id in a result. The manual has more: docs/{page} in kubeproof's repository."
+    """Return the last lines of a help text. The backspace keeps click from wrapping them."""
+    return f"\b\nAny id in a result: kubeproof help ID\nThe manual:         kubeproof help {page}"

@@ -14,6 +14,9 @@ import click
 import msgspec
 
 from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.completion import (
+    complete_scenario,
+)
 from kubeproof.conformance.cli.options import add_engine_options, make_jobs_option, require_distinct_settings, set_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.lines import detail, indent
@@ -27,7 +30,7 @@ TEXT_MAX = 400
 
 
 @click.command(cls=Command, manual="comparing.md")
-@click.argument("scenarios", metavar="SCENARIO...", nargs=-1, required=True)
+@click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=complete_scenario, required=True)
 @click.option("--node", required=True, metavar="NODE", help="The implementation to compare: a name or a command.")
 @click.option("--observable", is_flag=True, help="Compare only messages and public state, which any node has.")
 @set_option

@@ -15,7 +15,12 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, point_to_manual
+from kubeproof.conformance.cli.completion import (
+    make_completer,
+    make_id_completer,
+)
 from kubeproof.conformance.cli.conform_apiserver import apiserver
 from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
@@ -61,13 +66,26 @@ class _WithCommand(Command):
 
 
 def _add_command(name: str, example: str) -> None:
+    def list_plan_names() -> list[str]:
+        entries = manual.read_entries(manual.PROPERTIES)
+        return [entry.ids[0] for entry in entries if entry.kind == "plan" and entry.section == f"conform {name}"]
+
     @conform.command(
         name, cls=_WithCommand, manual="conform.md", help=HELP.format(name=name, title=name.replace("-", " "), plan=example)
     )
-    @click.argument("plans", nargs=-1, metavar="[PLAN]... [-- COMMAND...]")
+    @click.argument(
+        "plans", nargs=-1, metavar="[PLAN]... [-- COMMAND...]", shell_complete=make_completer(list_plan_names, or_files=True)
+    )
     @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
     @click.option("--scripts", is_flag=True, help="Run the scripts that test the reference, by default without faults.")
-    @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
+    @click.option(
+        "--forbid",
+        "forbids",
+        multiple=True,
+        metavar="HAZARD",
+        shell_complete=make_id_completer("hazard", manual.HAZARDS),
+        help="Count this hazard as a violation. Repeatable.",
+    )
     @click.option(
         "--custom-controller",
         "custom",

@@ -13,7 +13,11 @@ from pathlib import Path
 
 import click
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.completion import (
+    make_id_completer,
+)
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import add_engine_options, create_out_folder, make_list_option
 from kubeproof.conformance.cli.output import Report
@@ -47,7 +51,11 @@ def _parse_resources(_context: click.Context, _parameter: click.Parameter, names
 @click.option("--servers", type=click.IntRange(1, 9), metavar="N", help="Start N servers. Default: 2.")
 @click.option("--etcd", metavar="FILE", help="The etcd to start. Default: the one on the PATH.")
 @click.option("--store", metavar="COMMAND", help="Start this instead of etcd. {address} is its HOST:PORT, and {data} a folder.")
-@make_list_option("--faults", "The faults of the started servers, or `none`. Default: all.")
+@make_list_option(
+    "--faults",
+    "The faults of the started servers, or `none`. Default: all.",
+    make_id_completer("fault", "reference/apiserver-tests.md"),
+)
 @click.option("--context", "contexts", multiple=True, metavar="NAME", help="Test this running server instead. Repeatable.")
 @click.option("--kubeconfig", metavar="FILE", help="The file with those contexts. Default: as for kubectl.")
 @click.option(
@@ -89,7 +97,14 @@ def _parse_resources(_context: click.Context, _parameter: click.Parameter, names
     show_default=True,
     help="Wait this long for a watch event, and four times as long for the recovery from a fault.",
 )
-@click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
+@click.option(
+    "--forbid",
+    "forbids",
+    multiple=True,
+    metavar="HAZARD",
+    shell_complete=make_id_completer("hazard", manual.HAZARDS),
+    help="Count this hazard as a violation. Repeatable.",
+)
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
 @add_engine_options
 def apiserver(

@@ -7,7 +7,6 @@ that exclude each other, and dispatches to one of three modes: the exhaustive se
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,8 +14,13 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.catalogue import MAPS
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.completion import (
+    complete_scenario,
+    make_completer,
+    make_id_completer,
+)
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
@@ -29,7 +33,7 @@ from kubeproof.conformance.cli.options import (
     set_option,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -39,15 +43,25 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _list_scenario_names() -> list[str]:
-    from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped
+class _Explore(Command):
+    """Its help also describes the scenarios on the command line."""
 
-    return [path.stem for group in GROUPS for path in list_shipped(group)]
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta[__name__] = [*args]  # click prints the help before it assigns any argument.
+        return super().parse_args(ctx, args)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        for scenario in manual.list_scenarios():
+            if scenario.ids[0] in ctx.meta.get(__name__, ()):
+                write_settings(scenario, formatter)
+        super().format_epilog(ctx, formatter)
 
 
-@click.command(cls=Command, manual="exploring.md")
-@click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=make_completer(_list_scenario_names))
-@click.option("--list", "list_", is_flag=True, help="List the scenarios that ship.")
+@click.command(cls=_Explore, manual="exploring.md")
+@click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=complete_scenario)
+@click.option(
+    "--list", "list_", is_flag=True, help="Describe the scenarios that ship, or those that mention each word in SCENARIO."
+)
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
 @click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
 @set_option
@@ -65,9 +79,17 @@ def _list_scenario_names() -> list[str]:
     "--refines",
     multiple=True,
     metavar="SPEC",
+    shell_complete=make_completer(lambda: MAPS, or_files=True),
     help=f"Check each step against {', '.join(MAPS)}, or with the mapping in FILE.py[:NAME]. Repeatable.",
 )
-@click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
+@click.option(
+    "--forbid",
+    "forbids",
+    multiple=True,
+    metavar="HAZARD",
+    shell_complete=make_id_completer("hazard", manual.HAZARDS),
+    help="Count this hazard as a violation. Repeatable.",
+)
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")
 @keep_steps_option
@@ -105,11 +127,12 @@ def explore(
     A violated property comes with a shortest counterexample.
 
     SCENARIO is the name of one that ships, or a YAML file with a custom one. With --model, a function in a Python file returns
-    the model.
+    the model. After a name, --help also lists its settings.
 
     \b
     Examples:
-      kubeproof explore --list
+      kubeproof explore --list statefulset
+      kubeproof explore failover --help
       kubeproof explore two-phase-commit --set managers=5
       kubeproof explore failover --set workload=job fault=pause --forbid more_pods
       kubeproof explore failover --all
@@ -117,16 +140,16 @@ def explore(
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
     """
-    from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped, load, select_release
+    if list_:
+        print_scenarios(scenarios, group, report)
+        return 0
+    from kubeproof.conformance.scenarios.scenario import list_shipped, load, select_release
 
     if settings:  # several may follow one --set
         settings = (*settings, *[each for each in scenarios if "=" in each])
         scenarios = tuple([each for each in scenarios if "=" not in each])
     settings += (*select_release(release), *[f"fault={fault}" for fault in faults])
     require_distinct_settings(settings)
-    if list_:
-        print_table(_tabulate_scenarios((group,) if group else GROUPS))
-        return 0
     from kubeproof.conformance.scenarios.track_record import find_skip_reason
 
     if group:
@@ -188,14 +211,3 @@ def explore(
             return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbids)
 
     return report.check_all("exploration", subjects, take_walks if walks else search, format_exploration, executor)
-
-
-def _tabulate_scenarios(groups: Iterable[str]) -> Iterator[tuple[str, ...]]:
-    """Yield the group, name, expected verdict, system and size of each scenario that ships."""
-    from kubeproof.conformance.scenarios.scenario import list_shipped, load
-
-    for group in groups:
-        for path in list_shipped(group):
-            scenario = load(path.stem)
-            size = " ".join(f"{key}={value}" for key, value in scenario.size.items() if value)
-            yield group, path.stem, scenario.expected.value, scenario.system, size

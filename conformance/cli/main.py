@@ -7,8 +7,10 @@ their command runs, so that `kubeproof --help` starts fast.
 
 from __future__ import annotations
 
+import atexit
 import difflib
 import errno
+import gc
 import io
 import os
 import sys
@@ -20,10 +22,12 @@ from typing import Any
 import click
 
 from kubeproof.conformance.cli.command import point_to_manual
+from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import COLOURED, make_printable
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -47,7 +51,7 @@ WRITE_FAILURES = (
 GROUPS = {
     "Your system": (
         *("init", "verify", "failover", "manifests", "operator", "conform", "check", "report", "record", "schedule"),
-        *("failover-time", "replay", "show", "doctor"),
+        *("failover-time", "replay", "show", "doctor", "help"),
     ),
     "The reference": ("explore", "simulate", "prove", "bugs", "serve", "envtest"),
     "Advanced": ("spec", "export", "recorder", "compare", "adapters", "interaction"),
@@ -59,6 +63,9 @@ MODULES = {"spec": "prove", "report": "show", "export": "show"}
 
 def main() -> None:
     """Entry point. Exit codes: 0 holds, 1 violated, 2 unknown, 3 invalid, 4 internal error."""
+    register_shells()
+    if "_KUBEPROOF_COMPLETE" in os.environ or not {"help", "--help", "-h"}.isdisjoint(sys.argv):
+        atexit.register(gc.freeze)  # Otherwise Python takes all modules apart before it exits.
     with escape_standard_streams(trusted=COLOURED.values()):
         sys.exit(_run())
 
@@ -100,17 +107,14 @@ class _ImportedOnUse(UserDict[str, Any]):
         if name not in self.data:
             raise KeyError(name)
         function = name.replace("-", "_")
-        command: click.Command = getattr(import_module(f"{__package__}.{MODULES.get(name, function)}"), function)
+        with pause_collector():
+            module = import_module(f"{__package__}.{MODULES.get(name, function)}")
+        command: click.Command = getattr(module, "help_" if name == "help" else function)
         return command
 
 
 class _Commands(click.Group):
-    """click's group, with `kubeproof help`, sections in the help, suggestions for typos, and a quiet end on a closed pipe."""
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if args[:1] == ["help"]:  # as in git and kubectl
-            args = [*[each for each in args if each != "help"], "--help"]
-        return super().parse_args(ctx, args)
+    """click's group, with sections in the help, suggestions for typos, and a quiet end on a closed pipe."""
 
     def invoke(self, ctx: click.Context) -> object:
         try:

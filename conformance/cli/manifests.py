@@ -16,7 +16,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.completion import (
+    make_id_completer,
+)
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import open_progress_line
@@ -42,6 +46,7 @@ COUNT = click.IntRange(min=1)
     aliases=["--faults"],
     multiple=True,
     metavar="EVENT",
+    shell_complete=make_id_completer("event", "manifests.md"),
     help="install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover; "
     "A+B concurrently, A,B in turn. "
     "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss; with --from, also next_rollout.",
@@ -63,6 +68,7 @@ COUNT = click.IntRange(min=1)
     "--forbid",
     multiple=True,
     metavar="HAZARD",
+    shell_complete=make_id_completer("hazard", manual.HAZARDS),
     help="Count no_readiness_probe, no_pre_stop or job_behind_service as a violation, not as a note. Repeatable.",
 )
 @click.option(

@@ -21,7 +21,12 @@ from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.command import Option
-from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.completion import (
+    Complete,
+    complete_setting,
+    make_completer,
+    make_id_completer,
+)
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
@@ -128,7 +133,10 @@ def _write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
 def add_engine_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the common options and `--require`, for a command whose results name their properties."""
     help_ = "The verdict is `unknown` unless this property was checked. Repeatable."
-    return _common_option("--require", "required", multiple=True, metavar="PROPERTY", help=help_)(add_common_options(command))
+    require = _common_option(
+        "--require", "required", multiple=True, metavar="PROPERTY", shell_complete=make_id_completer("property"), help=help_
+    )
+    return require(add_common_options(command))
 
 
 def make_jobs_option(default: str = "one for each processor", aliases: Sequence[str] = ()) -> Decorator:
@@ -137,13 +145,15 @@ def make_jobs_option(default: str = "one for each processor", aliases: Sequence[
     return _common_option("--jobs", aliases=aliases, type=click.IntRange(1, 1024), metavar="N", help=help_)
 
 
-def make_list_option(flag: str, help_: str, aliases: Sequence[str] = ()) -> Decorator:
+def make_list_option(flag: str, help_: str, complete: Complete, aliases: Sequence[str] = ()) -> Decorator:
     """Return an option such as `--faults`, whose names may be separated by commas or given one by one."""
 
     def split(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> tuple[str, ...]:
         return tuple(name.strip() for text in texts for name in text.split(",") if name.strip())
 
-    return click.option(flag, cls=Option, aliases=aliases, multiple=True, metavar="NAME,...", callback=split, help=help_)
+    return click.option(
+        flag, cls=Option, aliases=aliases, multiple=True, metavar="NAME,...", callback=split, shell_complete=complete, help=help_
+    )
 
 
 def add_pairs_option(command: Callable[..., int]) -> Callable[..., int]:
@@ -202,8 +212,8 @@ def parse_pattern(_context: click.Context, _parameter: click.Parameter, text: st
         raise click.BadParameter(f"expected a regular expression: {error}") from None
 
 
-def _connect_to_ray(_context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:
-    if address is None:
+def _connect_to_ray(context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:
+    if address is None or context.resilient_parsing:  # A press of Tab must not connect.
         return None
     from kubeproof.conformance.workers.cluster import Cluster
 
@@ -236,7 +246,12 @@ out_option = click.option(
     help="Keep a Run of each violation and hazard in DIR.",
 )
 set_option = click.option(
-    "--set", "settings", multiple=True, metavar="KEY=VALUE", help="Change a size, bound or option. Repeatable."
+    "--set",
+    "settings",
+    multiple=True,
+    metavar="KEY=VALUE",
+    shell_complete=complete_setting,
+    help="Change a size, bound or option. Repeatable.",
 )
 keep_steps_option = click.option(
     "--keep-steps", is_flag=True, help="Cache the steps of custom models until a Python file in their folder changes."

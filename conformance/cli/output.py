@@ -18,6 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
+from kubeproof.conformance.cli.command import note_rejection
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
@@ -35,6 +36,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import (
     AS_EXPECTED,
+    list_checked,
     list_property_ids,
     report_unmatched_requirements,
     require_properties,
@@ -185,6 +187,13 @@ def count_inputs(subjects: Sequence[str]) -> Iterator[str]:
         yield subject
 
 
+def _may_be_wrong_file(result: Result) -> bool:
+    """Return whether an input was rejected, or has had nothing to check."""
+    if result.verdict is Verdict.UNKNOWN and not list_checked(result):
+        return all(gap.kind in (GapKind.UNREAD, GapKind.UNCHECKED) for gap in result.gaps)
+    return result.verdict is Verdict.INVALID
+
+
 ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]
 """The function that writes results in a format such as JUnit, and the open file."""
 
@@ -275,6 +284,8 @@ class Report:
         self.print_lines([*self._advise_on_limits(results), *format_omitted(self.omitted), *appendix])
         show_position("writing the results")
         self.annotate(*[result for result in results if result.kind == "manifests"])
+        if any(map(_may_be_wrong_file, results)):
+            note_rejection()
         for write, file in self.files:
             write(file, results)
         has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)

@@ -12,8 +12,11 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.completion import make_completer
+from kubeproof.conformance.cli.completion import (
+    make_id_completer,
+)
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, json_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
@@ -27,16 +30,19 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _list_specification_names() -> tuple[str, ...]:
-    from kubeproof.models.catalogue import NAMES
-
-    return NAMES
+complete_specification = make_id_completer("specification", manual.SPECIFICATIONS, or_files=True)
 
 
 @click.command(cls=Command, manual="proofs.md")
-@click.argument("specs", metavar="SPEC...", nargs=-1, shell_complete=make_completer(_list_specification_names))
+@click.argument("specs", metavar="SPEC...", nargs=-1, shell_complete=complete_specification)
 @click.option("--list", "list_", is_flag=True, help="List the specifications that ship, or the properties of each SPEC.")
-@click.option("--property", "property_", metavar="NAME", help="Prove only this property and its dependencies.")
+@click.option(
+    "--property",
+    "property_",
+    metavar="NAME",
+    shell_complete=make_id_completer("property"),
+    help="Prove only this property and its dependencies.",
+)
 @jobs_option
 @click.option("--mutants", is_flag=True, help="Check incorrect protocols instead: each must violate the expected property.")
 @click.option("--explain", is_flag=True, help="Explain each property and its dependencies; show how each mutant violates it.")
@@ -106,7 +112,7 @@ def prove(
 
 
 @click.command(cls=Command, manual="proofs.md")
-@click.argument("name", metavar="SPEC", shell_complete=make_completer(_list_specification_names))
+@click.argument("name", metavar="SPEC", shell_complete=complete_specification)
 @click.option(
     "--tla",
     "folder",

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.cli.command import Command, Option, point_to_manual
+from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import make_list_option
 from kubeproof.conformance.report.results import make_printable
@@ -22,6 +23,7 @@ from kubeproof.conformance.run.progress import hide_progress
 if TYPE_CHECKING:
     from kubeproof.conformance.record.etcd.endpoint import Security
 
+FAULTS = ("kill", "restart", "pause", "leader")
 YEAR_S = 365 * 24 * 3600
 
 
@@ -60,7 +62,7 @@ def record() -> None:
     help="Number of requests of all clients together.",
 )
 @click.option("--seed", type=int, default=0, show_default=True, help="Seed of the requests and the faults.")
-@make_list_option("--faults", "Faults to inject: kill, restart, pause, leader.")
+@make_list_option("--faults", f"Faults to inject: {', '.join(FAULTS)}.", make_completer(lambda: FAULTS))
 @click.option("--format", "format_", type=click.Choice(["run", "etcd-answers"]), default="run", show_default=True)
 @click.option("--scenario", metavar="NAME", help="Reproduce a known bug of etcd instead; exit code 1 if it does not occur.")
 def record_etcd(

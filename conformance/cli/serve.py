@@ -27,7 +27,11 @@ from typing import TYPE_CHECKING
 import click
 from click.core import ParameterSource
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.completion import (
+    make_id_completer,
+)
 from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import select_brief
@@ -166,11 +170,21 @@ class _Serve(Command):
 @click.option("--scheduler-config", "config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Custom plugins.")
 @click.option("--masters", type=click.IntRange(1, 9), metavar="N", help="Run N control-plane nodes. With --etcd: N members.")
-@make_list_option("--faults", "With --masters: faults, such as pause and partition.", aliases=["--chaos"])
+@make_list_option(
+    "--faults",
+    "With --masters: faults, such as pause and partition.",
+    make_id_completer("fault", manual.SIMULATIONS),
+    aliases=["--chaos"],
+)
 @click.option("--seed", type=int, default=1, show_default=True, metavar="S", help="With --masters: seed of all random choices.")
 @click.option("--etcd", is_flag=True, help="Serve only the store, to clients of etcd such as a real API server.")
 @click.option(
-    "--bug", "bugs", multiple=True, metavar="NAME", help="With --masters or --etcd: inject a documented bug. Repeatable."
+    "--bug",
+    "bugs",
+    multiple=True,
+    shell_complete=make_id_completer("bug", manual.BUGS),
+    metavar="NAME",
+    help="With --masters or --etcd: inject a documented bug. Repeatable.",
 )
 @click.option("--cert-file", metavar="FILE", help="With --etcd: serve TLS with this certificate.")
 @click.option("--key-file", metavar="FILE", help="With --etcd: the key of the certificate.")

@@ -12,9 +12,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
+from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.catalogue import SIMULATIONS, load_simulation
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.completion import (
+    make_id_completer,
+    select_settings,
+)
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
@@ -35,6 +41,10 @@ if TYPE_CHECKING:
 MISSED = "          this run did not expose the injected bug; other seeds or faults may: try --seeds 100, and --faults"
 
 
+def _complete_setting(_context: click.Context, _parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    return select_settings([entry for entry in manual.read_entries(manual.SIMULATIONS) if entry.kind == "setting"], incomplete)
+
+
 @click.command(cls=Command, manual="simulation.md")
 @click.argument("system", type=click.Choice(list(SIMULATIONS)))
 @click.option("--masters", type=int, default=3, show_default=True, metavar="N", help="cluster: control-plane nodes.")
@@ -45,9 +55,21 @@ MISSED = "          this run did not expose the injected bug; other seeds or fau
     "--seeds", type=click.IntRange(1, 1_000_000), default=1, metavar="N", help="Simulate N clusters: this seed and the next."
 )
 @click.option("--events", type=int, default=10_000, show_default=True, metavar="N", help="raft: stop after N events.")
-@make_list_option("--faults", "Faults of the environment: crash, partition and others. cluster, etcd: or `all`.")
-@make_list_option("--workload", "cluster: what users do besides running applications.")
-@click.option("--bug", multiple=True, metavar="NAME", help="Inject a documented bug. Repeatable.")
+@make_list_option(
+    "--faults",
+    "Faults of the environment: crash, partition and others. cluster, etcd: or `all`.",
+    make_id_completer("fault", manual.SIMULATIONS),
+)
+@make_list_option(
+    "--workload", "cluster: what users do besides running applications.", make_id_completer("workload", manual.SIMULATIONS)
+)
+@click.option(
+    "--bug",
+    multiple=True,
+    shell_complete=make_id_completer("bug", manual.BUGS),
+    metavar="NAME",
+    help="Inject a documented bug. Repeatable.",
+)
 @click.option(
     "--set",
     "options",
@@ -55,6 +77,7 @@ MISSED = "          this run did not expose the injected bug; other seeds or fau
     aliases=["--option"],
     multiple=True,
     metavar="KEY[=VALUE]",
+    shell_complete=_complete_setting,
     help="raft: a setting of the members. Repeatable.",
 )
 @click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.opening import advise
 from kubeproof.conformance.report.results import format_release, format_result, format_unchecked, format_verdict, make_printable
@@ -52,6 +51,8 @@ def format_operator_result(result: Result) -> list[str]:
 
 
 def _format_group(group: FailureGroup) -> Iterator[str]:
+    from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST  # It loads the reference, and `--help` this module.
+
     caveat = "" if group.verdict is Verdict.VIOLATED else " (not confirmed by a replay)"
     yield f"{group.id}{caveat}: {group.effect}"
     fault = [group.fault or "none"]

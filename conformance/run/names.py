@@ -46,7 +46,8 @@ def explain_unknown_value(value: str, known: Iterable[str]) -> str:
 
 def suggest_similar(name: str, known: Iterable[str]) -> str:
     """Return ", did you mean ...?" with the closest known names, or "" if none is close."""
-    close = get_close_matches(name, known, n=3)
+    known = list(known)
+    close = get_close_matches(name, known, n=3) or get_close_matches(name.lower(), known, n=3)
     return f", did you mean {' or '.join(close)}?" if close else ""
 
 

@@ -30,7 +30,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for path in (*ROOT.glob("*.*"), ROOT / "LICENSE"):
         if path.is_file():
             shutil.copy(path, source)
-    for name in PACKAGES:
+    for name in (*PACKAGES, "docs"):
         shutil.copytree(ROOT / name, source / name, ignore=shutil.ignore_patterns("__pycache__"))
     build = "from setuptools.build_meta import build_wheel; build_wheel('..')"
     subprocess.run([sys.executable, "-W", "ignore", "-c", build], cwd=source, check=True, capture_output=True)
@@ -43,6 +43,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_nothing_is_missing(site: Path) -> None:
     files = {path.relative_to(ROOT) for name in PACKAGES for path in (ROOT / name).rglob("*.*")}
     wanted = {str(path) for path in files if (ROOT / path).is_file() and "__pycache__" not in path.parts}
+    wanted |= {str(page.relative_to(ROOT)) for page in (ROOT / "docs").rglob("*.md")}
     wanted |= {"__init__.py", "__main__.py", "_moved.py", "py.typed", "spec.py"}
     assert {str(path.relative_to(site / "kubeproof")) for path in (site / "kubeproof").rglob("*.*") if path.is_file()} == wanted
 
@@ -62,6 +63,7 @@ def test_it_runs_as_a_module(site: Path, tmp_path: Path) -> None:
 
     assert python("-c", "import kubeproof; print(kubeproof.__file__)").strip() == str(site / "kubeproof/__init__.py")
     assert python("-m", "kubeproof", "--version").endswith("version 0.1.0\n")
+    assert python("-m", "kubeproof", "help", "durable_state").startswith("durable_state: property")
     assert python("-m", "kubeproof", "check", str(site / "kubeproof/traces/good-plain.ndjson")).startswith("HOLDS")
 
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS
 from kubeproof.conformance.systems.kubernetes.simulation.safety import RULES as SIMULATED
 from kubeproof.models import catalogue
 from tools.manual.markdown import code, table
-from tools.manual.scenarios import CHECKED, all_scenarios
+from tools.manual.scenarios import CHECKED, list_models
 
 EXPLORED = {"scripted": "explore scripted-...", "control-plane": "explore cluster-...", "failover": "explore failover"}
 
@@ -58,11 +58,10 @@ def find_checks() -> Iterator[Check]:
         for proven in catalogue.load(name).properties.values():
             if proven.source:
                 yield Check(proven.name, "prove", proven.sentence, proven.source)
-    for _, scenario in all_scenarios():
-        if scenario.system in EXPLORED:
-            model = scenario.model()
+    for system, model in list_models():
+        if system in EXPLORED:
             for explored in (each for kind in CHECKED for each in getattr(model, kind)):
-                yield Check(explored.id, EXPLORED[scenario.system], explored.sentence)
+                yield Check(explored.id, EXPLORED[system], explored.sentence)
     for name in NEEDS:
         yield Check(name, "simulate cluster", ONLY_SIMULATED.get(name, ""))
     for name, hazard in HAZARDS.items():

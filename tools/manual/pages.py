@@ -18,6 +18,7 @@ from tools.manual import (
     bugs,
     commands,
     guarantees,
+    ids,
     language,
     operators,
     packages,
@@ -67,7 +68,21 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/language.md": {"language": language.sections},
     "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS},
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
-    | {"guarantees": guarantees.guarantees},
+    | {
+        "guarantees": guarantees.guarantees,
+        "smaller systems": partial(scenarios.properties, "follower", "raft-clocks", "register", "two-phase-commit"),
+        "witnesses": ids.tabulate_witnesses,
+        "theorems": ids.tabulate_theorems,
+        "engines": ids.tabulate_engines,
+        "needs": ids.tabulate_needs,
+        "plans": ids.tabulate_plans,
+    },
+    "reference/hazards.md": {
+        "failovers": ids.tabulate_failover_hazards,
+        "others": ids.tabulate_other_hazards,
+        "real hazards": ids.tabulate_real_hazards,
+        "real bugs": ids.tabulate_real_bugs,
+    },
     "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},
     "reference/results.md": {
         "common fields": results.tabulate_common_fields,

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import inspect
 import re
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load
 from kubeproof.conformance.scenarios.track_record import get_bug_reference
 from tools.manual.markdown import code, table
+from tools.manual.raft import as_typed
 
 CHECKED = {"always": "in every state", "recoverable": "reachable from every state", "eventually": "in every fair run"}
 
@@ -30,20 +33,42 @@ def sections() -> str:
 def _section(system: str) -> Iterator[str]:
     own = [(path, scenario) for path, scenario in all_scenarios() if scenario.system == system]
     yield f"## {system}\n"
-    if rows := [(code(path.stem), _comment(path), path.parent.name) for path, scenario in own if scenario.bug is None]:
+    if rows := [(code(path.stem), read_comment(path), path.parent.name) for path, scenario in own if scenario.bug is None]:
         yield table(("scenario", "what happens", "group"), rows)
     bugs = [
-        (code(path.stem), get_bug_reference(each), _comment(path), code(each.property or ""), code(*each.bug.refused_by.values()))
+        (
+            code(path.stem),
+            get_bug_reference(each),
+            read_comment(path),
+            code(each.property or ""),
+            code(*each.bug.refused_by.values()),
+        )
         for path, each in own
         if each.bug is not None
     ]
     if bugs:
         yield table(("scenario of a bug", "reference", "what is wrong", "violates", "rejected by"), bugs)
+    yield table(("setting", "default", "choices"), _list_settings(own[0][1]))
 
 
-def properties(system: str) -> str:
-    """Return a table of the properties that any scenario of the system checks."""
-    models = [each.model() for _, each in all_scenarios() if each.system == system and each.node is None]
+def _list_settings(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
+    """Yield what `--set` takes for the system of a scenario."""
+    maker = scenario.maker()
+    for key, parameter in inspect.signature(maker).parameters.items():
+        if type(parameter.default) in (int, bool, str):
+            default = as_typed(parameter.default) if isinstance(parameter.default, int) else parameter.default
+            yield code(key), default, code(*filter(None, getattr(maker, "choices", {}).get(key, ())))
+
+
+@cache
+def list_models() -> list[tuple[str, Model]]:
+    """Return the system and the model of each scenario that needs no third-party node."""
+    return [(scenario.system, scenario.model()) for _, scenario in all_scenarios() if scenario.node is None]
+
+
+def properties(*systems: str) -> str:
+    """Return a table of the properties that any scenario of these systems checks."""
+    models = [model for system, model in list_models() if system in systems]
     rows = {
         each.id: (code(each.id), each.sentence, checked)
         for model in models
@@ -53,7 +78,7 @@ def properties(system: str) -> str:
     return table(("property", "what it says", "checked"), rows.values())
 
 
-def _comment(path: Path) -> str:
+def read_comment(path: Path) -> str:
     """Return the sentences with which a file begins."""
     start = re.match(r"(?:#.*\n)*", path.read_text())
     assert start is not None

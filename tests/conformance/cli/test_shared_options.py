@@ -57,7 +57,7 @@ def test_the_help_has_one_spelling_and_leads_on(name):
     text, _, end = CliRunner().invoke(cli, [*name.split(), "--help"]).stdout.partition("Also accepted:")
     for alias, _ in command.list_aliases():
         assert not re.search(rf"{alias}\b", text)
-    assert "kubeproof help ID" in text + end
+    assert f"kubeproof help {command.manual}" in text + end
     assert (ROOT / "docs" / command.manual).is_file()
 
 
@@ -142,10 +142,10 @@ def test_descriptions_and_lists_are_json_too(words, field):
 
 
 def test_report_takes_the_options_of_check(tmp_path):
-    assert list_flags("report") == list_flags("check") | {"--out"}
+    assert list_flags("report") ^ list_flags("check") == {"--out", "--audit-policy"}
     page = tmp_path / "page.html"
-    done = CliRunner().invoke(cli, ["report", str(TRACE), "--json", "--rules", "raft", "--out", str(page)])
-    assert done.exit_code == 1
+    done = CliRunner().invoke(cli, ["report", str(TRACE), "--json", "--rules", "raft", "--out", str(page)], standalone_mode=False)
+    assert done.return_value == 1
     assert json.loads(done.stdout)["property"] in page.read_text()
 
 

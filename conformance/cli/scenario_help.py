@@ -1,0 +1,84 @@
+"""Describes the scenarios that ship, for `kubeproof explore --list` and `kubeproof explore NAME --help`."""
+
+from __future__ import annotations
+
+import sys
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+
+import click
+
+from kubeproof.conformance.cli import manual
+from kubeproof.conformance.cli.manual import Entry
+from kubeproof.conformance.cli.options import print_listing
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.run.verdict import InvalidInput
+
+PAGES = {"failover": "failover.md"}
+"""The page that explains the settings of a system, with its faults and workloads."""
+EXAMPLES = 2
+
+
+def print_scenarios(words: Sequence[str], group: str | None, report: Report) -> None:
+    """Print the scenarios that mention all words. There are hundreds, so without any choice a terminal gets an overview."""
+    rows = [row for row in map(_describe, manual.list_scenarios()) if group in (None, row["group"])]
+    for word in words:
+        rows = [row for row in rows if word.lower() in " ".join(row.values()).lower()]
+    if not rows:
+        raise InvalidInput("--list", None, f"expected words that some scenario mentions, got {' '.join(words)!r}")
+    if words or group or report.verbose or report.as_json or not sys.stdout.isatty():
+        print_listing(rows, as_json=report.as_json)
+    else:
+        _print_overview(rows)
+
+
+def _describe(scenario: Entry) -> dict[str, str]:
+    cells = scenario.read_cells()
+    description = cells.get("what happens") or cells.get("what is wrong", "")
+    return {
+        "group": cells.get("group", "bugs"),
+        "scenario": scenario.ids[0],
+        "system": scenario.section,
+        "description": description,
+    }
+
+
+def _print_overview(rows: Iterable[dict[str, str]]) -> None:
+    by_system = defaultdict(list)
+    for row in rows:
+        by_system[row["system"]].append(row["scenario"])
+    counts = [(system, str(len(names)), ", ".join(sorted(names, key=len)[:EXAMPLES])) for system, names in by_system.items()]
+    print_table([("system", "scenarios", "such as"), *counts])
+    click.echo("\n`kubeproof explore --list WORD` describes those that mention WORD, and -v all.")
+
+
+def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
+    """Write a scenario's description, its settings, and its faults and workloads if it has a choice of them."""
+    page = PAGES.get(scenario.section)
+    explained = [*manual.read_entries(page)] if page else []
+    with formatter.section(f"The scenario {scenario.ids[0]}"):
+        formatter.write_text(_describe(scenario)["description"])
+    with formatter.section("Settings (--set KEY=VALUE)"):
+        meanings = {id_: _read_meaning(entry) for entry in explained if entry.kind == "setting" for id_ in entry.ids}
+        settings = {entry.ids[0]: entry.read_cells() for entry in manual.list_settings(scenario.ids)}
+        formatter.write_dl(
+            [
+                (key, cells.get("choices") or meanings.get(key) or _name_type(cells.get("default", "")))
+                for key, cells in settings.items()
+            ]
+        )
+    for key in ("fault", "workload"):
+        if rows := [(", ".join(entry.ids), _read_meaning(entry)) for entry in explained if entry.kind == key]:
+            with formatter.section(f"--set {key}=NAME"):
+                formatter.write_dl(rows)
+
+
+def _read_meaning(entry: Entry) -> str:
+    return next(iter(entry.read_cells().values()))
+
+
+def _name_type(default: str) -> str:
+    if default.isdigit():
+        return "a number"
+    return "true, false" if default in ("true", "false") else "text"

@@ -1,0 +1,189 @@
+"""Names the command that reads a file which another command has rejected.
+
+Manifests, scenarios, plans and descriptions of clusters are all YAML, and each reader can only say which of its keys is missing.
+This module recognises the kinds by the start of their text, and neither validates nor runs anything. That is only a hint, after
+the result: it never changes a verdict.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+import click
+
+from kubeproof.conformance.check.check import detect_format
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.run.verdict import InvalidInput
+
+TIME_LIMIT_S = 10
+START_BYTES = 1 << 20
+
+
+class Kind(NamedTuple):
+    """A kind of input. A reader is a command, with the option that takes the file if that is no argument."""
+
+    noun: str
+    advice: str
+    """What to do with it. FILE and FOLDER stand for its path and that of its folder."""
+    readers: tuple[str, ...] = ()
+    readers_with_others: tuple[str, ...] = ()
+    """These take it only together with other files."""
+
+
+OF_OBJECTS = ("manifests", "manifests --from", "schedule --pod", "schedule --cluster", "serve --apply")
+OF_TRACES = ("check", "report")
+OF_RUNS = ("replay", "report", "show", "export")
+OF_PLANS = ("conform controller-manager", "conform scheduler")
+SAMPLE_FACT = '{"node":"a","fact":"vote","term":1,"vote":"b"}'
+
+MANIFESTS = Kind("manifests", "try `kubeproof manifests FILE`", OF_OBJECTS, ("failover", *OF_TRACES))
+APPLICATION = Kind("a part of a chart or a kustomization", "try `kubeproof manifests FOLDER`")
+DUMP = Kind(
+    "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), OF_TRACES
+)
+CONTROL_PLANE = Kind("the description of a control plane", "try `kubeproof failover FILE`", ("failover",))
+KUBECONFIG = Kind("a kubeconfig", "try `kubeproof record kubernetes --kubeconfig FILE --out DIR`")
+SCHEDULER = Kind(
+    "a configuration of kube-scheduler",
+    "try `kubeproof schedule --scheduler-config FILE --cluster DUMP --pod POD`",
+    ("schedule --scheduler-config", "serve --scheduler-config"),
+    ("failover",),
+)
+SCENARIO = Kind("a scenario", "try `kubeproof explore FILE`", ("explore", "compare"))
+PLAN = Kind("the plan of an operator's test", "try `kubeproof operator FILE -- COMMAND`", ("operator", *OF_PLANS))
+CONTROLLER_PLAN = Kind("a plan for controllers", "try `kubeproof conform controller-manager FILE`", OF_PLANS[:1])
+SCHEDULER_PLAN = Kind("a plan for a scheduler", "try `kubeproof conform scheduler FILE`", OF_PLANS[1:])
+PROJECT = Kind("the configuration of a repository", "run `kubeproof verify` in its folder")
+SPECIFICATION = Kind("a specification", "try `kubeproof prove FILE`", ("prove", "spec"))
+MODEL = Kind("a model", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
+DATADRIVEN = Kind("a test of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
+TRACE = Kind("a trace or a log", "try `kubeproof check FILE`", OF_TRACES)
+CHECKED_RUN = Kind("a Run", "try `kubeproof check FILE`", (*OF_TRACES, *OF_RUNS))
+RUN = Kind("a Run", "try `kubeproof replay FILE` or `kubeproof report FILE`", OF_RUNS)
+CUSTOM_LOG = Kind(
+    "a custom JSON log",
+    f"for `kubeproof check`, let your Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
+)
+OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names"}
+"""The arguments that are no input of kubeproof."""
+FILE_OPTIONS = {"--from", "--pod", "--cluster", "--apply", "--scheduler-config", "--model"}
+
+
+def list_hints(context: click.Context) -> Iterator[str]:
+    """Yield a sentence for each file on the command line that is of a kind which the command does not read there."""
+    inputs = _list_inputs(context)
+    limits = Limits(TIME_LIMIT_S)
+    for reader, path in inputs:
+        kind = recognise(path, limits)
+        if kind is None or reader in kind.readers:
+            continue
+        if reader in kind.readers_with_others and len(inputs) > 1:
+            continue
+        yield f"{path} looks like {kind.noun}: {_fill_in(kind.advice, path)}"
+
+
+def _fill_in(advice: str, path: str) -> str:
+    paths = {"FILE": path, "FOLDER": os.path.dirname(path) or "."}
+    return re.sub("FILE|FOLDER", lambda word: shlex.quote(paths[word[0]]), advice)
+
+
+def _list_inputs(context: click.Context) -> list[tuple[str, str]]:
+    """Return the values on the command line that may be files to read, each with its reader."""
+    command = context.command_path.removeprefix(f"{context.find_root().command_path} ")
+    inputs = []
+    for parameter in context.command.params:
+        if isinstance(parameter, click.Argument) and parameter.name not in OTHER_FILES:
+            reader = command
+        elif parameter.opts[0] in FILE_OPTIONS:
+            reader = f"{command} {parameter.opts[0]}"
+        else:
+            continue
+        value = context.params[str(parameter.name)] or ()
+        inputs += [(reader, path) for path in ([value] if isinstance(value, str) else value)]
+    return inputs
+
+
+def recognise(path: str, limits: Limits) -> Kind | None:
+    """Return the kind of a file or a folder, if it has one. A pipe has none, since it cannot be read again."""
+    with suppress(InvalidInput, LimitReached, OSError):
+        if os.path.isdir(path):
+            return _recognise_folder(path, limits)
+        if path != "-" and os.path.isfile(path):
+            return _recognise_file(path, limits)
+    return None
+
+
+def _recognise_folder(path: str, limits: Limits) -> Kind | None:
+    kinds = {recognise(str(file), limits) for file in Path(path).glob("*.y*ml") if file.is_file()}
+    has_objects = not kinds.isdisjoint((APPLICATION, MANIFESTS, DUMP))
+    if detect_format(path, limits):
+        return None if has_objects else TRACE  # A bundle of logs and objects suits several commands.
+    if DUMP in kinds:
+        return DUMP
+    return MANIFESTS if has_objects else None
+
+
+def _recognise_file(path: str, limits: Limits) -> Kind | None:
+    name = os.path.basename(path)
+    text = next(read_chunks(path, limits), b"")[:START_BYTES].decode(errors="replace")
+    if name in ("Chart.yaml", "values.yaml", "kustomization.yaml"):
+        return APPLICATION
+    if name == "kubeproof.toml" or (name == "pyproject.toml" and "[tool.kubeproof" in text):
+        return PROJECT
+    if name.endswith(".py"):
+        if "Specification(" in text:
+            return SPECIFICATION
+        return MODEL if re.search(r"^def model\(|\b(Model|operator_model)\(", text, re.MULTILINE) else None
+    record = _parse_object(text.partition("\n")[0])
+    if record.get("kubeproof") == "run":
+        return CHECKED_RUN if detect_format(path, limits) else RUN
+    is_log = bool(record) and (name.endswith((".ndjson", ".jsonl", ".log")) or "\n" in text.strip() or "auditID" in record)
+    if not is_log and (kind := _recognise_document(text)):
+        return kind
+    if re.search(r"^----$", text, re.MULTILINE):
+        return DATADRIVEN
+    if detect_format(path, limits):
+        return TRACE
+    return CUSTOM_LOG if is_log and record.keys().isdisjoint(("kubeproof", "apiVersion")) else None
+
+
+def _recognise_document(text: str) -> Kind | None:
+    """Recognise YAML or JSON by its outermost keys. The text may be cut off, or have mistakes."""
+    keys = {*_parse_object(text), *re.findall(r'^(?:\{|[ ]{2,4}(?="))?"?([\w-]+)"?:', text, re.MULTILINE)}
+    if "apiVersion" in keys:
+        return _recognise_objects(text)
+    if "replaces" in keys:
+        return SCHEDULER_PLAN if re.search(r"replaces\W{1,20}kube-scheduler", text) else CONTROLLER_PLAN
+    if "steps" in keys:
+        return PLAN
+    if "system" in keys:
+        return SCENARIO
+    return CONTROL_PLANE if keys & {"zones", "failures", "stories", "workloads"} else None
+
+
+def _recognise_objects(text: str) -> Kind | None:
+    kinds = set(re.findall(r'\bkind"?: ?"?(\w+)', text))
+    if kinds <= {"Event", "EventList", "List"} or "auditID" in text:
+        return None
+    if kinds & {"Node", "NodeList"}:
+        return DUMP
+    if "ClusterConfiguration" in kinds:
+        return CONTROL_PLANE
+    if kinds == {"KubeSchedulerConfiguration"}:
+        return SCHEDULER
+    return KUBECONFIG if kinds == {"Config"} else MANIFESTS
+
+
+def _parse_object(text: str) -> dict[str, object]:
+    with suppress(ValueError, RecursionError):
+        if isinstance(value := json.loads(text), dict):
+            return value
+    return {}

@@ -1,0 +1,177 @@
+"""`kubeproof help` explains every id that a result can have, and help and completion load no engine."""
+
+import ast
+import json
+import os
+import subprocess
+import sys
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+from click.shell_completion import get_completion_class
+from click.testing import CliRunner
+
+from kubeproof.conformance.catalogue import MAPS, load_known_bugs
+from kubeproof.conformance.cli import manual
+from kubeproof.conformance.cli.completion import register_shells
+from kubeproof.conformance.cli.help import find_entries
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.coverage import list_property_ids
+from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
+from kubeproof.models import catalogue
+from tools.manual.scenarios import all_scenarios, list_models
+
+ROOT = Path(__file__).parents[3]
+TAKE_AN_ID = {"Account", "Agreement", "Broken", "Excuse", "Finding", "Need", "Property", "Recoverable", "Eventually"}
+CATALOGUES = """
+    conform.apiserver.hazards:HAZARDS conform.generated.excusing:EXCUSES conform.tester:PROPERTIES failover.reading:LIMITS
+    nodes.properties:STEP_PROPERTIES operators.properties:PROPERTIES operators.properties:DOUBTS proofs.work:CONTROLS
+    systems.etcd.histories.judge:SUBJECTS systems.etcd.members:LACKING systems.etcd.simulation.simulate:LACKING
+    systems.etcd.simulation.simulate:ALWAYS_CHECKED systems.raft.interaction.runner:PROPERTIES systems.raft.trace:PROPERTIES
+    systems.raft.simulation.registry:BUGS K.logs.facts.properties:PROPERTIES K.logs.ordinary:NEEDS K.logs.rules.hazards:TOLERATED
+    K.manifests.accepted:PSEUDO_PROPERTIES K.manifests.properties:PROPERTIES K.manifests.traffic:HAZARDS K.manifests.wiring:WIRING
+    K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
+""".replace("K.", "systems.kubernetes.")
+
+
+def run(line):
+    return CliRunner().invoke(cli, line.split(), standalone_mode=False, catch_exceptions=False).stdout
+
+
+def list_declared_ids():
+    yield from (*load_known_bugs(), *MAPS, *catalogue.NAMES, *catalogue.LINKS)
+    for name in CATALOGUES.split():
+        module, _, attribute = name.partition(":")
+        yield from (getattr(item, "id", item) for item in getattr(import_module(f"kubeproof.conformance.{module}"), attribute))
+    for spec in map(catalogue.load, catalogue.NAMES):
+        yield from (*spec.properties, *spec.mutants, *spec.witnesses)
+        yield from (theorem.name for theorem in spec.theorems.values() if theorem.source)
+    for path, scenario in all_scenarios():
+        yield from filter(None, (path.stem, scenario.property, *scenario.leaves_out))
+    for _, model in list_models():
+        yield from (*list_property_ids(model), *model.not_guaranteed, *[hazard.id for hazard in model.observable])
+
+
+def list_reported_ids():
+    """Yield the texts and constants with which any module makes a property, a finding, an excuse or an account."""
+    for path in (ROOT / "conformance").rglob("*.py"):
+        source = path.read_text()
+        if not any(f"{name}(" in source for name in TAKE_AN_ID):
+            continue
+        constants = vars(import_module(".".join(("kubeproof", *path.relative_to(ROOT).with_suffix("").parts))))
+        for call in ast.walk(ast.parse(source)):
+            if isinstance(call, ast.Call) and call.args and getattr(call.func, "id", "") in TAKE_AN_ID:
+                for node in getattr(call.args[0], "elts", call.args[:1]):
+                    value = constants.get(node.id) if isinstance(node, ast.Name) else getattr(node, "value", None)
+                    if isinstance(value, str):
+                        yield value
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("list_ids", [list_declared_ids, list_reported_ids])
+def test_every_id_is_explained(list_ids):
+    entries = [entry for entry in manual.read_entries() if entry.kind not in ("guard", "setting") and entry.read_cells()]
+    ids = set(list_ids())
+    assert len(ids) > 50
+    others = ids.difference(*[entry.ids for entry in entries])
+    assert not sorted(id_ for id_ in others if not find_entries(id_, entries)), "run python -m tools.manual, or add a row"
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        ("durable_state", "durable_state: property\n  what it says: "),
+        ("more_pods", "prevention: a ResourceQuota"),
+        ("bind_once", "bound_once, bind_once"),
+        ("raft-vote-granted-twice", "run: kubeproof bugs raft-vote-granted-twice"),
+        ("raft-crash", "A member crashes and restarts"),
+        ("end_to_end", "run: kubeproof prove end_to_end"),
+        ("same_state-1a2b3c@hold", "same_state: property"),
+        ("failover", "run: kubeproof explore failover"),
+        ("conform store", "--endpoint URL"),
+        ("docs/reference/hazards.md", "# Hazards"),
+    ],
+)
+def test_topics(words, expected):
+    assert expected in run(f"help {words}")
+
+
+def test_a_specification_selects_among_namesakes():
+    assert json.loads(run("help membership election_safety --json"))["page"] == "specifications/membership.md"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("topic", ["durable-stat", "DURABLE_STATE"])
+def test_a_typo_gets_a_suggestion(topic):
+    with pytest.raises(InvalidInput, match="did you mean durable_state"):
+        run(f"help {topic}")
+
+
+def test_the_help_of_a_failover_explains_each_fault_and_workload():
+    text = run("explore failover --help").rpartition("--set fault=NAME:")[2]
+    assert all(name in text for key in ("fault", "workload") for name in failover.choices[key])
+
+
+def test_the_list_of_scenarios_is_searched():
+    rows = [json.loads(line) for line in run("explore --list raft RESTARTS --group quick --json").splitlines()]
+    assert "raft-crash" in [row["scenario"] for row in rows]
+    assert all("restarts" in row["description"] for row in rows)
+
+
+def complete(shell, line):
+    register_shells()
+    *words, incomplete = line.split(" ")
+    items = get_completion_class(shell)(cli, {}, "kubeproof", "").get_completions(words, incomplete)
+    return [item.value if item.type == "plain" else item.type for item in items]
+
+
+@pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("manifests ap", ["file"]),
+        ("explore two-", ["two-phase-commit", "two-nodes.yaml"]),
+        ("explore failover --set fau", ["faults=", "fault="]),
+        ("explore failover --set fault=pa", ["fault=pause", "fault=partition"]),
+        ("explore failover --set fault=pause etc", ["etcd=stacked", "etcd=external"]),
+        ("explore failover --forbid more_", ["more_pods"]),
+        ("simulate raft --set pre_v", ["pre_vote=true", "pre_vote=false"]),
+        ("simulate raft --faults parti", ["partition"]),
+        ("manifests a --event dr", ["drain"]),
+        ("conform scheduler pre", ["preemption"]),
+        ("prove memb", ["membership"]),
+        ("help durable_sta", ["durable_state"]),
+    ],
+)
+def test_completion(tmp_path, monkeypatch, shell, line, expected):
+    monkeypatch.chdir(tmp_path)
+    Path("two-nodes.yaml").touch()
+    assert sorted(complete(shell, line)) == sorted(expected)
+
+
+def test_bash_completes_only_the_word_after_the_equals_sign():
+    assert complete("bash", "explore failover --set fault = pau") == ["pause"]
+    assert complete("bash", "explore failover --set fault = pause etcd =") == ["stacked", "external"]
+    assert complete("bash", "explore --group = q") == ["quick"]
+
+
+@pytest.mark.long
+def test_a_new_process_completes_files():
+    variables = os.environ | {"_KUBEPROOF_COMPLETE": "bash_complete", "COMP_WORDS": "kubeproof check a", "COMP_CWORD": "2"}
+    assert subprocess.check_output([Path(sys.executable).with_name("kubeproof")], env=variables, text=True) == "file,a\n"
+
+
+@pytest.mark.long
+def test_help_loads_no_engine():
+    program = """
+import sys
+from kubeproof.conformance.cli.main import cli
+for name in cli.commands:
+    cli.main([name, "--help"], standalone_mode=False)
+print(*sys.modules, file=sys.stderr)
+"""
+    loaded = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stderr.split()
+    heavy = {"yaml", "numpy", "z3", "jinja2", "rich", "kubeproof.models", "kubeproof.impl.apiserver", "kubeproof.impl.raft"}
+    assert not heavy.intersection(loaded)

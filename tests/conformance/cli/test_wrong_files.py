@@ -1,0 +1,100 @@
+"""A command that is given another command's file names that command, and a setting that is given twice is reported."""
+
+import gzip
+import shlex
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli import wrong_files
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.operators.harness.surroundings import Surroundings
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+
+ROOT = Path(__file__).parents[3]
+EXAMPLES = ROOT / "conformance/cli/examples"
+FILES = {
+    EXAMPLES / "chart.yaml": "manifests",
+    EXAMPLES / "cluster.yaml": "failover",
+    EXAMPLES / "raft.log": "check",
+    EXAMPLES / "failover": "check",
+    EXAMPLES / "accounts/plan.yaml": "operator",
+    ROOT / "conformance/conform/plans/scheduler/binding.yaml": "conform scheduler",
+    ROOT / "conformance/scenarios/quick/register.yaml": "explore",
+    ROOT / "docs/tutorial/failover.py": "prove",
+    ROOT / "docs/tutorial/shop": "manifests",
+    ROOT / "docs/tutorial/lock.py": "explore --model",
+    ROOT / "docs/tutorial/misplaced-pod.ndjson": "check",
+    min(ROOT.glob("conformance/systems/raft/interaction/testdata/*.txt")): "interaction",
+}
+"""A file of each kind, with its command."""
+COMMANDS = {
+    **{name: f"{name} FILE" for name in ("check", "explore", "explore --model", "failover", "interaction", "replay", "show")},
+    "manifests": "manifests FILE --jobs 1",
+    "prove": "prove FILE --jobs 1",
+    "operator": "operator FILE",
+    "export": "export FILE --format itf",
+}
+
+
+def run(line):
+    """Return all that a command says, with its error."""
+    done = CliRunner().invoke(cli, shlex.split(line), standalone_mode=False)
+    return done.output + str(done.exception or "")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("command", COMMANDS)
+def test_each_command_names_the_reader_of_each_other_file(command):
+    for path, reader in FILES.items():
+        if reader != command:
+            file = shlex.quote(str(path))
+            assert f"`kubeproof {reader} {file}" in run(COMMANDS[command].replace("FILE", file))
+
+
+@pytest.mark.parametrize(
+    ("text", "kind"),
+    [
+        ('{"level":"info","msg":"elected"}\n{"level":"info"}\n', wrong_files.CUSTOM_LOG),
+        ('{"kind":"Pod","apiVersion":"v1"}', wrong_files.MANIFESTS),
+        ('{\n    "apiVersion": "v1",\n    "items": [{"kind": "Node", ', wrong_files.DUMP),
+        ("apiVersion: v1\nkind: Config\n", wrong_files.KUBECONFIG),
+        ('{"kubeproof":"run","version":1,"system":"register"}\n', wrong_files.RUN),
+        ("Dear reader\n", None),
+        ("[" * 5000, None),
+        ("", None),
+    ],
+    ids=range(8),
+)
+def test_kinds_are_recognised_by_content(tmp_path, text, kind):
+    (tmp_path / "input").write_bytes(gzip.compress(text.encode()))
+    assert wrong_files.recognise(str(tmp_path / "input"), Limits()) == kind
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "text", "expected"),
+    [
+        ("explore a.yaml", "system: register\nsystem: raft\n", "expected this key once"),
+        ("failover a.yaml chart.yaml", "zones: {a: {}, a: {}}\n", "only once"),
+        ("failover a.yaml", "flags: {etcd: {election-timeout: 900, --election-timeout: 800}}\n", "expected this flag once"),
+        ("operator a.yaml -- true", "steps: [{wait: 1}]\nsteps: []\n", "expected this key once"),
+        ("check logs --always a=true --eventually a=false", "", "a is given twice"),
+        ("manifests chart.yaml --node-size cpu=1,cpu=2 --jobs 1", "", "cpu is given twice"),
+    ],
+)
+def test_a_repetition_is_rejected_without_blaming_the_kind_of_file(tmp_path, monkeypatch, line, text, expected):
+    monkeypatch.chdir(tmp_path)
+    Path("a.yaml").write_text(text)
+    Path("chart.yaml").symlink_to(EXAMPLES / "chart.yaml")
+    Path("logs").symlink_to(EXAMPLES / "failover")
+    output = run(line)
+    assert expected in output
+    assert "looks like" not in output
+
+
+def test_a_port_has_one_stub():
+    with pytest.raises(InvalidInput, match="db:80 is given twice"):
+        Surroundings.parse("loopback", ["db:80=one", "db:80=other"])

@@ -1,0 +1,122 @@
+"""Lists the ids that results print and that no other table has, so that `kubeproof help` and the site's search find them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import yaml
+
+from kubeproof.conformance.conform.apiserver.hazards import OF_ETCD
+from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS as OF_COMPONENTS
+from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
+from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
+from kubeproof.conformance.conform.store import needs, progress
+from kubeproof.conformance.explore.judge import DEADLOCK
+from kubeproof.conformance.proofs.work import CONTROLS
+from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS
+from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import SAME_AT_REST
+from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import SAME_DECISIONS
+from kubeproof.conformance.systems.kubernetes.logs.rules import hazards as of_logs
+from kubeproof.conformance.systems.kubernetes.manifests import traffic
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS as OF_FAILOVERS
+from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
+from kubeproof.models import catalogue
+from tools.manual.markdown import code, table
+from tools.manual.scenarios import list_models, read_comment
+
+
+def tabulate_failover_hazards() -> str:
+    """Return the hazards of `failover` and `explore failover`."""
+    rows = [(code(id_), hazard.sentence, hazard.prevention) for id_, hazard in OF_FAILOVERS.items()]
+    return table(("hazard", "what happens", "prevention"), rows)
+
+
+def tabulate_other_hazards() -> str:
+    """Return the hazards of manifests and of the other explorations."""
+    rows = [(code(id_), f"A workload {effect}.", code("manifests")) for id_, effect in traffic.HAZARDS.items()]
+    for _, model in list_models():
+        rows += [
+            (code(hazard.id), hazard.sentence, code("explore")) for hazard in model.observable if hazard.id not in OF_FAILOVERS
+        ]
+    return table(("hazard", "what it is about", "command"), dict.fromkeys(rows))
+
+
+def tabulate_real_hazards() -> str:
+    """Return the hazards that excuse a finding in a real component, in its logs, or in a simulation."""
+    excuses: list[Excuse[Any]] = [*of_logs.HAZARDS.values(), *of_logs.TOLERATED.values(), *OF_ETCD, *progress.EXCUSES, UNFENCED]
+    for hazards in (OF_COMPONENTS, *HAZARDS_BY_PLAN.values(), *HAZARDS_BY_SCRIPT.values()):
+        excuses += hazards
+    return _tabulate_excuses("hazard", excuses)
+
+
+def tabulate_real_bugs() -> str:
+    """Return the bugs of releases that `conform` recognises."""
+    return _tabulate_excuses("bug", KNOWN_BUGS)
+
+
+def _tabulate_excuses(kind: str, excuses: Iterable[Excuse[Any]]) -> str:
+    rows = set()
+    for excuse in excuses:
+        since, fixed_in = (".".join(map(str, version or ())) for version in excuse.releases)
+        see = excuse.see or ""
+        if see.startswith("findings/"):
+            see = f"[the finding](../{see})"
+        rows.add((code(excuse.id), excuse.effect, code(*sorted({*excuse.properties} - {excuse.id})), since, fixed_in, see))
+    return table((kind, "what happens", "violates", "since", "fixed in", "see"), sorted(rows))
+
+
+def tabulate_needs() -> str:
+    """Return what `conform store` checks."""
+    needed = [(code(need.id), need.reason, need.source) for need in (*needs.NEEDS, *needs.COMPACTION_NEEDS)]
+    extras = [(code(need.id), need.reason, need.source) for need in needs.EXTRAS]
+    return (
+        table(("need", "without it", "source"), needed)
+        + "\n"
+        + table(("need", "why Kubernetes can do without", "source"), extras)
+    )
+
+
+def tabulate_witnesses() -> str:
+    """Return the situations that explorations must reach."""
+    rows = {(code(witness.id), witness.sentence, system) for system, model in list_models() for witness in model.sometimes}
+    return table(("witness", "what a search must reach", "system"), sorted(rows))
+
+
+def tabulate_theorems() -> str:
+    """Return the theorems about liveness."""
+    rows = [
+        (code(theorem.name), theorem.sentence, theorem.source, f"[{name}](../specifications/{name}.md)")
+        for name in catalogue.NAMES
+        for theorem in catalogue.load(name).theorems.values()
+        if theorem.source
+    ]
+    return table(("theorem", "what it says", "source", "specification"), rows)
+
+
+def tabulate_engines() -> str:
+    """Return the properties that engines add to those of their input."""
+    rows = [(code(id_), sentence, code("prove")) for id_, sentence in CONTROLS.items()]
+    rows.append((code(DEADLOCK.id), DEADLOCK.sentence, code("explore")))
+    rows += [(code(same.id), same.sentence, code("check")) for same in (SAME_ANSWERS, SAME_AT_REST, SAME_DECISIONS)]
+    return table(("property", "what it says", "checked by"), rows)
+
+
+def tabulate_plans() -> str:
+    """Return a section for each component, with the plans that ship and their invariants."""
+    return "\n".join(block for name in COMPONENTS for block in _describe_plans(name))
+
+
+def _describe_plans(component: str) -> Iterator[str]:
+    plans = COMPONENTS[component].find_plans()
+    yield f"### conform {component}\n"
+    yield table(("plan", "what happens"), [(code(name), read_comment(path)) for name, path in plans.items()])
+    rows = []
+    for name, path in plans.items():
+        for id_, invariant in yaml.safe_load(path.read_bytes()).get("invariants", {}).items():
+            [(when, expression)] = invariant.items() if isinstance(invariant, dict) else [("always", invariant)]
+            rows.append((code(id_), code(name), when, code(" ".join(expression.split()))))
+    yield table(("property", "plan", "when", "what must be true"), rows)
