@@ -34,7 +34,7 @@ setup(
         "kubeproof.conformance.systems.raft.interaction": ["testdata/*.txt"],
         "kubeproof.conformance.systems.raft.trace": ["*.schema.json"],
     },
-    # Links to files of the repository lead nowhere on the page of a package index: their text stays.
-    long_description=re.sub(r"\[([^]]+)\]\((?!https?:)[^)]+\)", r"\1", Path("README.md").read_text(encoding="utf-8")),
+    # Links to files of the repository lead nowhere on the page of a package index: their text stays, and pictures go.
+    long_description=re.sub(r"!\[.*|\[([^]]+)\]\((?!https?:)[^)]+\)", r"\1", Path("README.md").read_text(encoding="utf-8")),
     long_description_content_type="text/markdown",
 )

@@ -185,9 +185,8 @@ def test_the_theorem_has_the_obligations_and_hypotheses_of_all_layers() -> None:
     assert re.findall(r"^\| `(\w+)`", section, re.MULTILINE) == [each.name for each in hypotheses]
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/proofs.md"])
-def test_the_manual_claims_exactly_the_theorem(page: str) -> None:
-    assert catalogue.load(catalogue.THEOREM).sentence in (ROOT / page).read_text()
+def test_the_manual_claims_exactly_the_theorem() -> None:
+    assert catalogue.load(catalogue.THEOREM).sentence in (ROOT / "docs/proofs.md").read_text()
 
 
 def test_a_custom_specification_does_not_inherit_links_by_its_name() -> None:

@@ -12,7 +12,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from tests.test_documentation import check_output, commands_in, environment
+from tests.test_documentation import check_output, commands_in, environment, sessions
 
 pytestmark = pytest.mark.long
 
@@ -72,6 +72,9 @@ def test_the_examples_of_the_readme_work_in_an_empty_folder(site: Path, tmp_path
     blocks = re.findall(r"^```console wheel(?: exit=(\d+))?\n(.*?)^```$", readme.read_text(), re.MULTILINE | re.DOTALL)
     examples = [example for code, block in blocks for example in commands_in(readme, block, code)]
     assert len(examples) == readme.read_text().count("\n$ ") > 0
+    # The README only links to the example of an operator, whose files come from the wheel, too.
+    [(_, operator)] = [session for session in sessions() if session[0].page == "docs/operators.md"]
+    examples.append(operator)
     (folder := tmp_path / "empty").mkdir()
     variables = environment(tmp_path) | {"PYTHONPATH": str(site), "HOME": str(tmp_path)}
     for example in examples:

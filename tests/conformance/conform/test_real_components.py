@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.inputs import EVENTS
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
-README = Path(__file__).parents[3] / "README.md"
+MANUAL = Path(__file__).parents[3] / "docs/conform.md"
 WITHOUT_RACES = f"^(?!fail-read|next-step|touch|.*batch|{'|'.join(EVENTS)})"
 
 
@@ -63,8 +63,8 @@ def test_a_release_withstands_everyday_events(component, plan):
     assert (result["verdict"], "unavailable" in result["coverage"]) == ("holds", True), result["message"]
 
 
-def test_the_example_of_the_readme_finds_the_deleted_claim():
-    [arguments] = re.findall(r"^kubeproof conform (.*)$", README.read_text(), re.MULTILINE)
+def test_the_example_of_the_manual_finds_the_deleted_claim():
+    [arguments] = re.findall(r"^kubeproof conform (.* --forbid .*)$", MANUAL.read_text(), re.MULTILINE)
     result = conform(*shlex.split(arguments))
     assert (result["verdict"], result["properties"]["claims_are_kept"]) == ("violated", "violated")
 

@@ -1,0 +1,38 @@
+"""Makes the pictures in docs/images from the pages of real results: `python -m tools.pictures`. It needs Chromium on the PATH."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from playwright.sync_api import sync_playwright
+
+ROOT = Path(__file__).parents[1]
+PICTURES = {
+    "rollout": ("manifests examples/chart.yaml --nodes 3 --event rollout", ".story"),
+    "incident": ("check examples/failover", ".time-axis svg"),
+    "outages": ("failover examples/cluster.yaml --seeds 1", ".outages"),
+    "report": ("explore election-no-fencing", ".run"),
+}
+"""For each picture, the command that writes a page, and the selector of the element to photograph."""
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
+        shutil.copytree(ROOT / "conformance/cli/examples", Path(folder, "examples"))
+        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
+        tab = browser.new_page(viewport={"width": 900, "height": 700}, device_scale_factor=2)
+        for name, (command, selector) in PICTURES.items():
+            page = Path(folder, f"{name}.html")
+            # These examples are violated, so their exit code is not 0. A missing page fails below.
+            subprocess.run([sys.executable, "-m", "kubeproof", *command.split(), "--report", page], cwd=folder, check=False)
+            tab.goto(page.as_uri())
+            tab.locator(selector).first.screenshot(path=ROOT / f"docs/images/{name}.png")
+        browser.close()
+
+
+if __name__ == "__main__":
+    main()
