@@ -98,7 +98,8 @@ class Cache(View):
         following = next((call for call in self._pending if call.key == key and call.resource == resource), None)
         until = max([self.time, *[call.began for call in self._pending[:1]]])
         if following and (base := following.base):
-            for version in self.list_recent(resource, key, following.began):
+            # A version whose revision is not known exactly may span that of another one.
+            for version in sorted(self.list_recent(resource, key, following.began), key=lambda version: version.low != base):
                 if version.low <= base <= version.high and version.call is not following and version.began <= until:
                     return version.value
         if following and following.method == "POST" and following.is_accepted and not following.subresource:

@@ -199,9 +199,18 @@ def _precedes(exact: Version, vague: Version) -> bool:
     if is_deletion(vague.call):
         return "deletionTimestamp" not in response["metadata"]
     try:
-        return apply_call(response, vague.call) != response
+        return _drop_empty(apply_call(response, vague.call)) != _drop_empty(response)
     except UnknownEffect:
         return exact.ended < vague.ended
+
+
+def _drop_empty(value: object) -> object:
+    """Return a value without the empty fields that the API server adds to a patch, such as the `lastState` of a container."""
+    if isinstance(value, dict):
+        return {name: kept for name, field in value.items() if (kept := _drop_empty(field))}
+    if isinstance(value, list):
+        return [*map(_drop_empty, value)]
+    return value
 
 
 def _removes(call: Call) -> bool:
