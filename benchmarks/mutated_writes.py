@@ -1,8 +1,12 @@
 """How many wrong writes of controllers `kubeproof check` notices in a real audit log: mutated_writes LOG [COUNT [SEED]].
 
-Wanted: 95 % in a complete log, and 70 % at the audit policy of EKS. Each mutation alters a value that an accepted write has set,
-or aims a deletion at an object that stayed. It is flagged if the result names its line as a violation, as unconfirmed or as
-unexplained, and does not for the unedited log. Mutations in different namespaces share a log, which saves most of the checks.
+It prints a table for the log's own levels and for those of EKS, with `--snapshot` also with that file. `--from-line` drops the
+start of the log. Wanted at these two levels: 95 % and 70 % in a log that starts with its cluster; in one that lacks the creation
+of nodes and workloads, 90 % and 75 % with a snapshot, and 60 % and 45 % without.
+
+Each mutation alters a value that an accepted write has set, or aims a deletion at an object that stayed. It is flagged if the
+result names its line as a violation, as unconfirmed or as unexplained, and does not for the unedited log. To save time, mutations
+in different namespaces share a log, in which only the mutated controllers of these namespaces are compared with the reference.
 
 Mutations know nothing of controllers, so a few are legal, as when two pods tie for deletion. An altered name refers to nothing.
 """
@@ -10,6 +14,7 @@ Mutations know nothing of controllers, so a few are legal, as when two pods tie 
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 import random
 import re
@@ -17,21 +22,33 @@ import sys
 import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from contextlib import contextmanager
 from copy import deepcopy
+from datetime import datetime
 from itertools import product
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
-from kubeproof.conformance.check import check_file
+import msgspec
+
+from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.systems.kubernetes.explain import engine
+from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.impl.client.requests import Object
 
 Field = tuple[str | int, ...]
 
 BATCHES = 12
+FEW = 8
 COMPONENTS = ("kube-controller-manager/", "kube-scheduler/")
 BODIES = ("requestObject", "responseObject")
 FLAGGED = ("violated", "unconfirmed", "unexplained")
@@ -207,12 +224,19 @@ def lower_to_eks(event: Object) -> Object:
     return event
 
 
-def check_events(events: list[Object], is_eks: bool) -> dict[int | None, str]:
-    """Check a log, and return what the result calls each line that it names."""
+def check_log(events: list[Object], is_eks: bool, snapshot: Path | None) -> Result:
+    """Check a log, and list all writes that are not explained."""
     with tempfile.TemporaryDirectory() as folder, patch.object(explanations, "LISTED", sys.maxsize):
         path = Path(folder, "audit.log")
-        path.write_text("".join(json.dumps(lower_to_eks(event) if is_eks else event) + "\n" for event in events))
-        details = check_file(str(path), None, Limits()).get_details(CheckDetails)
+        path.write_bytes(msgspec.json.Encoder().encode_lines(map(lower_to_eks, events) if is_eks else events))
+        if snapshot:
+            return check_merged([str(path), str(snapshot)], None, Limits())
+        return check_file(str(path), None, Limits())
+
+
+def list_outcomes(result: Result) -> dict[int | None, str]:
+    """Return what a result calls each line that it names."""
+    details = result.get_details(CheckDetails)
     outcomes: dict[int | None, str] = {}
     for write in details.unexplained_writes or ():
         if write.status != "missing":
@@ -225,25 +249,41 @@ def check_events(events: list[Object], is_eks: bool) -> dict[int | None, str]:
     return outcomes
 
 
-def check_batch(events: list[Object], batch: list[Mutation], is_eks: bool) -> dict[int, str]:
+@contextmanager
+def explain_only(events: list[Object]) -> Iterator[None]:
+    """Skip the independent groups of writes that have none of some events, and the search for missing writes."""
+    times = {round(datetime.fromisoformat(event["stageTimestamp"]).timestamp(), 4) for event in events}
+
+    def make_explainer(subject: Subject, store: Store, calls: list[Call], budget: Budget) -> Explainer:
+        is_mutated = any(round(call.ended, 4) in times for call in calls)
+        return Explainer(subject, store, calls if is_mutated else [], budget)
+
+    with patch.object(engine, "Explainer", make_explainer), patch.object(engine, "find_omissions", lambda *_: ()):
+        yield
+
+
+def check_batch(events: list[Object], batch: list[Mutation], is_eks: bool, snapshot: Path | None = None) -> dict[int, str]:
     """Return the outcome of each mutation by its line.
 
-    One that makes the store seem to have lost writes leaves all others undecided. So a batch without any find is halved.
+    One that makes the store seem to have lost writes leaves all others undecided. So a large batch without any find is halved.
     """
     edits = {position: event for mutation in batch for position, event in mutation.edits.items()}
-    named = check_events([edits.get(position, event) for position, event in enumerate(events)], is_eks)
+    with explain_only([events[mutation.position] for mutation in batch]):
+        result = check_log([edits.get(position, event) for position, event in enumerate(events)], is_eks, snapshot)
+    named = list_outcomes(result)
     outcomes = {mutation.position + 1: named.get(mutation.position + 1, "unnoticed") for mutation in batch}
-    if len(batch) == 1 or any(outcome in FLAGGED for outcome in outcomes.values()):
+    if len(batch) < FEW or any(outcome in FLAGGED for outcome in outcomes.values()):
         return outcomes
-    return check_batch(events, batch[::2], is_eks) | check_batch(events, batch[1::2], is_eks)
+    return check_batch(events, batch[::2], is_eks, snapshot) | check_batch(events, batch[1::2], is_eks, snapshot)
 
 
-def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool) -> None:
-    """Print each mutation that is not flagged, and the totals."""
-    unedited = check_events(events, is_eks)
+def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, snapshot: Path | None) -> str:
+    """Print each mutation that is not flagged, and return a row of the table."""
+    result = check_log(events, is_eks, snapshot)
+    unedited = list_outcomes(result)
     totals: Counter[str] = Counter()
     for batch in batches:
-        outcomes = check_batch(events, batch, is_eks)
+        outcomes = check_batch(events, batch, is_eks, snapshot)
         for mutation in batch:
             line = mutation.position + 1
             outcome = "flagged anyway" if unedited.get(line) in FLAGGED else outcomes[line]
@@ -252,23 +292,46 @@ def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool) -
                 event = events[mutation.position]
                 print(f"  {outcome}: line {line}: {event['verb']} {event['requestURI']}: {mutation.what}", flush=True)
     flagged = sum(totals[outcome] for outcome in FLAGGED)
-    print(f"{'EKS' if is_eks else 'complete'}: {flagged} of {totals.total()} flagged; {dict(totals)}", flush=True)
+    counts = (result.get_details(CheckDetails).writes or {}).values()
+    explained = sum(count.explained for count in counts)
+    unexplained = sum(count.unexplained for count in counts)
+    compared = explained + unexplained + sum(count.undecided for count in counts)
+    cells = (
+        "EKS" if is_eks else "as logged",
+        "with" if snapshot else "without",
+        format_share(flagged, totals.total()),
+        totals["violated"],
+        format_share(explained, compared),
+        unexplained,
+        result.verdict,
+    )
+    return f"| {' | '.join(map(str, cells))} |"
+
+
+def format_share(part: int, whole: int) -> str:
+    """Return a count with its percentage."""
+    return f"{part:,} of {whole:,} ({100 * part / max(1, whole):.1f} %)"
 
 
 def main() -> None:
-    """Measure the same mutations at both policies."""
+    """Measure the same mutations at both policies, without and with the snapshot."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("log", type=Path, nargs="?")
     parser.add_argument("count", type=int, nargs="?", default=200)
     parser.add_argument("seed", type=int, nargs="?", default=1)
+    parser.add_argument("--snapshot", type=Path, help="a snapshot of the same cluster")
+    parser.add_argument("--from-line", type=int, default=1, help="the first line to keep")
     arguments = parser.parse_args()
     if arguments.log is None:
         print("skipped: name an audit log with the policy of docs/checking-kubernetes.md and some thirty busy namespaces")
         return
-    events = [json.loads(line) for line in arguments.log.read_bytes().splitlines()]
+    events = [json.loads(line) for line in arguments.log.read_bytes().splitlines()[arguments.from_line - 1 :]]
     batches = Mutator(events, arguments.seed).draw_batches(arguments.count)
-    for is_eks in (False, True):
-        measure(events, batches, is_eks)
+    gc.freeze()  # Each check would otherwise pay for a pass of the collector over the events.
+    snapshots = dict.fromkeys((None, arguments.snapshot))
+    rows = [measure(events, batches, is_eks, snapshot) for snapshot in snapshots for is_eks in (False, True)]
+    print("| levels | snapshot | mutated writes flagged | violated | unedited writes explained | unexplained | unedited log |")
+    print("|---|---|---|---|---|---|---|", *rows, sep="\n")
 
 
 if __name__ == "__main__":

@@ -14,13 +14,22 @@ from operator import attrgetter
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import UNKNOWN, Digest, Store
 from kubeproof.conformance.systems.kubernetes.explain.versions import Version
-from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, DEFINITIONS, NODES, PODS, REPLICA_SETS, Object, Resource
+from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
+    DEFINITIONS,
+    NODES,
+    PODS,
+    REPLICA_SETS,
+    STORAGE_CLASSES,
+    Object,
+    Resource,
+)
 from kubeproof.impl.client.view import Index, Key, View, by_controller, by_label, by_namespace, by_owner
 from kubeproof.impl.release import Release
 
 Omission = tuple[Hashable, Version]
 """A version that a reader has not received. The reader is the informer of a collection, or a later read of one object."""
-ESSENTIAL = (PODS, NODES, REPLICA_SETS, CONTROLLER_REVISIONS)
+ESSENTIAL = (PODS, NODES, REPLICA_SETS, CONTROLLER_REVISIONS, STORAGE_CLASSES)
 """If a controller lists these and a recording has none, the audit policy has omitted them."""
 
 
@@ -49,6 +58,7 @@ class Cache(View):
         self.loses_requests = False
         """Whether creations and deletions of pods that are not logged fail, as if they had reached no API server."""
         self.namespace = namespace
+        self._noted = ""
         self._digests = digests
         self._rereads = rereads
         self._recent: dict[tuple[Resource, Key], list[Version]] = {}
@@ -74,6 +84,11 @@ class Cache(View):
         """Record something that the sync depends on, and that the recording does not have."""
         self.lack = self.lack or what
 
+    def _note_unknown(self, what: str) -> None:
+        """Record a lack of objects or versions. Unlike other lacks, worlds.py can try values for it."""
+        self._noted = what
+        self.note_lack(what)
+
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
         if self.writes and resource in self._rereads:
             return self.reread(resource, Key(*key))
@@ -90,7 +105,7 @@ class Cache(View):
             keys = self._selected[resource, index, value] = self.store.select_keys(resource, index, value, self.since, self.until)
             self._check_selection(resource, index, value)
             if resource == PODS and keys and not self.store.has_kubelets:
-                self.note_lack("the logs lack the kubelets' writes of pods/status")
+                self._note_unknown("the logs lack the kubelets' writes of pods/status")
         return [found for key in keys if (found := self._get_cached(resource, key)) and value in index(found)]
 
     def reread(self, resource: Resource, key: Key) -> Object | None:
@@ -101,7 +116,7 @@ class Cache(View):
             # A version whose revision is not known exactly may span that of another one.
             for version in sorted(self.list_recent(resource, key, following.began), key=lambda version: version.low != base):
                 if version.low <= base <= version.high and version.call is not following and version.began <= until:
-                    return version.value
+                    return self._read_version(key, version)
         if following and following.method == "POST" and following.is_accepted and not following.subresource:
             return None
         return self._choose((resource, key), key, self.list_recent(resource, key, until, self._digests.get(resource)))
@@ -112,12 +127,12 @@ class Cache(View):
         recent = store.list_recent(resource, key, self.since, until, digest)
         for version in recent:
             if version.lack:
-                self.note_lack(f"the logs lack {version.lack} of {_describe(resource, key)}")
+                self._note_unknown(f"the logs lack {version.lack} of {_describe(resource, key)}")
         is_unmentioned = not recent and key.name and not store.list_versions(resource, key)
         if is_unmentioned and not self._has_all(resource, key.namespace):
-            self.note_lack(f"the logs lack {_describe(resource, key)}")
+            self._note_unknown(f"the logs lack {_describe(resource, key)}")
         elif is_unmentioned and (resource, key.namespace) in store.unnamed:
-            self.note_lack(f"the logs lack the names of new {resource.plural}")
+            self._note_unknown(f"the logs lack the names of new {resource.plural}")
         return recent
 
     def list_omissions(self) -> Iterator[tuple[Omission, bool]]:
@@ -148,8 +163,11 @@ class Cache(View):
         for version in recent:
             if (reader, version) not in self._omitted and version.ended <= horizon:
                 self.read.setdefault(reader, {})[key] = version
-                return version.value
+                return self._read_version(key, version)
         return None
+
+    def _read_version(self, _key: Key, version: Version) -> Object | None:
+        return version.value
 
     def _check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
         """Note if an index may have more objects under a value than the recording shows."""
@@ -162,11 +180,11 @@ class Cache(View):
             namespace = str(value)
         is_listed = store.is_listed(resource, namespace, self.since)
         if not is_listed and not store.has_start(value if index is by_controller else namespace):
-            self.note_lack(f"the logs lack the {resource.plural} from before their start")
+            self._note_unknown(f"the logs lack the {resource.plural} from before their start")
         elif not is_listed and resource in ESSENTIAL and not store.has_any(resource):
-            self.note_lack(f"the logs lack all {resource.plural}")
+            self._note_unknown(f"the logs lack all {resource.plural}")
         for key in store.select_keys(resource, index, (UNKNOWN, namespace), self.since, self.until):
-            if self.lack:
+            if self._noted:
                 break
             self.list_recent(resource, key, self.until)
 

@@ -71,6 +71,18 @@ def apply_patch(old: Object, patch: Any) -> Object:
     return new
 
 
+def undo_call(new: Object, call: Call) -> Object:
+    """Return the likeliest state of an object before a write. What the write has overwritten keeps its new value."""
+    metadata = dict(new["metadata"])
+    if is_deletion(call) and "deletionTimestamp" in metadata:
+        marked = seconds(metadata["deletionTimestamp"]) - metadata.get("deletionGracePeriodSeconds", 0)
+        if marked >= int(call.began):
+            del metadata["deletionTimestamp"]
+    if removed := at(call.body, "metadata", "$deleteFromPrimitiveList/finalizers"):
+        metadata["finalizers"] = [*metadata.get("finalizers", ()), *removed]
+    return new | {"metadata": metadata}
+
+
 def is_deletion(call: Call) -> bool:
     """Whether a call deletes or evicts."""
     return call.method == "DELETE" or call.subresource == "eviction"

@@ -4,13 +4,14 @@ Logs do not say where a sync ends. So a write either starts a new sync, or conti
 again. Each write is used once. engine.py makes an `Explainer` for each controller, process and namespace.
 
 An unexplained write proves a violation only if the recording has all that the syncs read, the search has ended, the release is
-modelled, and the difference matters. Otherwise its deviation says which of these fails.
+modelled, and the difference matters. Otherwise its deviation says which of these fails. If the recording lacks something,
+dependence.py decides whether that could make the difference.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import NamedTuple
 
@@ -20,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, matters
+from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependence, may_share_sync
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
@@ -58,6 +60,7 @@ class Explainer:
         self._positions: dict[Call, dict[Hashable, int]] = {call: {} for call in calls}
         self._syncs: dict[Hashable, list[list[Call]]] = defaultdict(list)
         self._explained: set[Call] = set()
+        self._lacks: dict[Call, str] = {}
         for call in calls:
             for key in self._find_keys(call):
                 self._positions[call][key] = len(self._queues[key])
@@ -70,8 +73,34 @@ class Explainer:
             if call not in self._explained:
                 check()
                 deviations[call] = self._explain(call)
+        dependences = {
+            key: Dependence(self._subject, self._store, self._budget, key, queue, self._explained)
+            for key, queue in self._queues.items()
+        }
         for call in self._positions:
-            yield call, None if call in self._explained else deviations[call]
+            if call in self._explained:
+                yield call, None
+            elif call in self._lacks:
+                check()
+                yield call, self._examine_lack(call, dependences) or deviations[call]
+            else:
+                yield call, deviations[call]
+
+    def _examine_lack(self, call: Call, dependences: Mapping[Hashable, Dependence]) -> Deviation | None:
+        """Return the deviation of a write with a difference that the lacks of the recording cannot excuse."""
+        # A deletion or a binding is a choice among objects, and has no fields that would be the same for each choice.
+        if call.method == "DELETE" or call.subresource == "binding" or self._subject.doubt(call):
+            return None
+        misses = []
+        for key, position in self._positions[call].items():
+            miss = dependences[key].find_unexcused(position)
+            if miss is None:
+                return None
+            misses.append(miss)
+        if not misses:
+            return None
+        gap = Gap(GapKind.UNSETTLED, f"{self._lacks[call]}, but no value that was tried for that changes the difference")
+        return self._report(Status.UNEXPLAINED, call, misses[0], gap)
 
     def _find_keys(self, call: Call) -> list[Hashable]:
         return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
@@ -98,7 +127,9 @@ class Explainer:
                 return None
             lack = next((search.cache.lack for search in searches if search.cache.lack), lack)
         nearest = min((search.nearest for search in searches if search.nearest), key=lambda miss: miss.distance, default=Miss())
-        if not lack and self._may_follow_loss(call):
+        if lack := lack or self._inherit_lack(call):
+            self._lacks[call] = lack
+        elif self._may_follow_loss(call):
             lack = "the logs lack a write of a pod that the reference sends first; it may have reached no API server"
         if lack:
             return self._report(Status.UNDECIDED, call, nearest, Gap(GapKind.UNREAD, lack))
@@ -178,7 +209,19 @@ class Explainer:
             cache.list_recent(call.resource, call.key, call.began)
         if not self._positions[call] and not store.has_start(call.key.namespace):
             cache.note_lack("the logs lack the objects from before their start")
+        if call.began < store.calls[0].ended and not store.settings.is_complete:
+            cache.note_lack("the request began before the start of the logs")
         return store.find_lack(call.began, call.key.namespace) or cache.lack
+
+    def _inherit_lack(self, call: Call) -> str:
+        """Return the lack of a write whose sync this one may continue, as a retry does. No search has followed that sync."""
+        for key, position in self._positions[call].items():
+            for earlier in reversed(self._queues[key][max(0, position - REMEMBERED) : position]):
+                if not may_share_sync(earlier, call, self._store):
+                    break
+                if earlier in self._lacks:
+                    return self._lacks[earlier]
+        return ""
 
     def _find_gap(self, call: Call, nearest: Miss, searches: Sequence[Search]) -> Gap | None:
         """Return why an unexplained write in a complete recording proves no violation, or None."""

@@ -96,7 +96,7 @@ class Search:
         self._guesses_left -= 1
         cost, _, weight, guess = heappop(self._queue)
         attempt = self._attempt._replace(variant=self._subject.variants[guess.variant], now=self.cache.until - guess.delay_s)
-        sync = run_sync(self._subject, attempt, guess.omitted, guess.horizon)
+        sync = self._run(attempt, guess.omitted, guess.horizon)
         if {*sync.calls}.issuperset(self._required):
             return sync
         if guess.horizon < inf:
@@ -116,6 +116,9 @@ class Search:
             for delay_s in range(1, self._longest_delay_s):
                 self._push(guess._replace(delay_s=delay_s), cost * delay_s, weight)
         return None
+
+    def _run(self, attempt: Attempt, omitted: frozenset[Omission], horizon: float) -> Sync:
+        return run_sync(self._subject, attempt, omitted, horizon)
 
     def _pin(self, first: Call) -> frozenset[Omission]:
         """Return the versions that the cache cannot have had, because the first write replaces an earlier one."""

@@ -6,7 +6,7 @@ all pods of an owner or a namespace whose creation it shows.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
@@ -15,6 +15,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.effects import undo_call
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
     ANY_REVISION,
     NO_START,
@@ -31,6 +32,7 @@ from kubeproof.impl.client.requests import (
     NAMESPACES,
     POD_DISRUPTION_BUDGETS,
     PODS,
+    REPLICA_SETS,
     RESOURCE_QUOTAS,
     SERVICES,
     Object,
@@ -84,6 +86,7 @@ class Store:
         """The times and namespaces of the versions that prove that requests are missing."""
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {}
         self._logged = {*before.resources}
+        self._unknown_changes: dict[str, list[float]] = defaultdict(list)
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
         self._distinct: dict[Hashable, list[Version]] = {}
@@ -144,6 +147,8 @@ class Store:
             began = version.began = max(began, version.began)
             if version.lack == NO_WRITE and resource not in SELF_WRITTEN:
                 self._unlogged.append((version.ended, key.namespace))
+            if version.lack and not version.value and resource in (PODS, REPLICA_SETS):
+                insort(self._unknown_changes[key.namespace], version.began)
             if version.value and not version.lack and _is_creation(version.call):
                 self.created.add(key.name if resource == NAMESPACES else str(version.value["metadata"].get("uid")))
         if isinstance(value := first.value, dict):
@@ -169,6 +174,10 @@ class Store:
         if not since <= time <= until:
             return "the log of an API server does not cover this time"
         return self.settings.lack
+
+    def has_unknown_change(self, namespace: str, since: float, until: float) -> bool:
+        """Whether a pod or a ReplicaSet whose content is not recorded was written between two times."""
+        return _has_between(self._unknown_changes.get(namespace, ()), since, until)
 
     def is_disturbed(self, time: float) -> bool:
         """Whether caches may have lagged more than usual at a time."""
@@ -260,16 +269,16 @@ def _guess_start(versions: list[Version]) -> None:
     """Let an object whose creation is not recorded have its first known state since its creationTimestamp."""
     start = Version(versions[0].call, -inf, -inf, 0, inf, None, NO_START)
     versions.insert(0, start)
-    count, known = next(((index, version.value) for index, version in enumerate(versions) if version.value), (0, None))
-    if known and not versions[count].lack:
+    count = next((index for index, version in enumerate(versions) if not version.lack), 0)
+    known = versions[count].value
+    if count and not known and at(versions[count].call.response, "kind") == "Pod":
+        known = versions[count].call.response  # The removal of a pod returns it.
+    if known:
         start.began = seconds(known["metadata"]["creationTimestamp"])
         start.ended = start.began + 1
-        metadata = known["metadata"] | {"resourceVersion": ANY_REVISION}
-        if versions[count].call.method == "DELETE":
-            metadata.pop("deletionTimestamp", None)
-        for version in versions[:count]:
-            if version.lack:
-                version.value = known | {"metadata": metadata}
+        known = known | {"metadata": known["metadata"] | {"resourceVersion": ANY_REVISION}}
+        for index in reversed(range(count)):
+            known = versions[index].value = undo_call(known, versions[index + 1].call)
     start.high = versions[1].low - 0.5
     start.began = min(start.began, versions[1].began)
 

@@ -7,6 +7,8 @@ these.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
 from math import inf
 from typing import Any, NamedTuple
 
@@ -14,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omiss
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
-from kubeproof.conformance.systems.kubernetes.explain.versions import make_stand_in
+from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION, make_stand_in
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed
@@ -54,23 +56,71 @@ def run_sync(subject: Subject, attempt: Attempt, omitted: frozenset[Omission], h
     pending = [*attempt.calls]
     cache.reset(omitted, pending, horizon)
     sent: list[Call] = []
-    extra = None
+    extra = _drive(subject, attempt, lambda request: _write(subject, cache, request, pending, sent))
+    # The syncs of one key do not overlap. So what began after a foreign write had ended belongs to a later one.
+    return Sync([call for call in sent if not pending or call is attempt.calls[0] or call.began < pending[0].ended], extra)
+
+
+def list_counterparts(
+    subject: Subject, attempt: Attempt, call: Call, omitted: frozenset[Omission], horizon: float
+) -> list[Request]:
+    """Return what a sync sends in place of one logged write, whether or not its other writes agree with the log."""
+    cache = attempt.view
+    pending = [*attempt.calls]
+    cache.reset(omitted, pending, horizon)
+    counterparts: list[Request] = []
+
+    def respond(request: Request) -> Response | None:
+        cache.writes += 1
+        body = decode_body(request)
+        logged = next((other for other in pending if _has_same_target(other, request, body)), None)
+        if logged is call:
+            counterparts.append(request)
+            # Objects with generated names share their path, so any of a batch may be the logged one.
+            return _accept(request, body) if call.method == "POST" else None
+        if counterparts:
+            return None
+        if logged:
+            pending.remove(logged)
+            cache.time = max(cache.time, min(logged.ended, call.began))
+            return _respond(logged, cache)
+        return _reject(cache, request, body, call.began) or _accept(request, body)
+
+    _drive(subject, attempt, respond)
+    return counterparts
+
+
+def _has_same_target(call: Call, request: Request, body: Any) -> bool:
+    if call.method != request.method or call.path != request.path:
+        return False
+    if call.method == "PUT":
+        return read_revision(body) == call.base or at(body, "metadata", "resourceVersion") == ANY_REVISION
+    return call.method != "POST" or at(body, "metadata", "name") == at(call.body, "metadata", "name")
+
+
+def _accept(request: Request, body: Any) -> Response:
+    """Return a response to a write that only the reference has sent."""
+    if request.method == "PUT":
+        return Response(200, body)
+    resource, key = parse_path(request.path)
+    key = key._replace(name=key.name or at(body, "metadata", "name"))
+    return Response(200, {"status": {}} | make_stand_in(Call(0, "", request.method, resource, key, "", body, 200, None, 0, 0)))
+
+
+def _drive(subject: Subject, attempt: Attempt, respond: Callable[[Request], Response | None]) -> Request | None:
+    """Run a sync up to the first write that gets no response, and return that."""
     response = None
-    try:
+    with suppress(StopIteration, Failed):
         steps = subject.start(attempt)
         for _ in range(MOST_REQUESTS):
             request = steps.send(response)
             if not isinstance(request, Request):
                 response = None
             elif request.method == "GET":
-                response = _read(cache, request.path)
-            elif (response := _write(subject, cache, request, pending, sent)) is None:
-                extra = request
-                break
-    except (StopIteration, Failed):
-        pass
-    # The syncs of one key do not overlap. So what began after a foreign write had ended belongs to a later one.
-    return Sync([call for call in sent if not pending or call is attempt.calls[0] or call.began < pending[0].ended], extra)
+                response = _read(attempt.view, request.path)
+            elif (response := respond(request)) is None:
+                return request
+    return None
 
 
 def parse_path(path: str) -> tuple[Resource, Key]:

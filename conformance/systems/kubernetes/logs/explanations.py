@@ -96,16 +96,17 @@ def add_explanations(
         doubt = _cite_doubt(listed[0], files)
         remarks.insert(0, doubt)
         result.account.gaps.insert(0, Gap(GapKind.UNSETTLED, doubt, (EXPLAINED.id,)))
+    elif any(status is Status.EXPLAINED for _, status in account.counts):
+        result.account.checked.append(EXPLAINED.id)
     elif deviations:
         ((why, _),) = Counter(deviation.gap.reason for deviation in deviations if deviation.gap).most_common(1)
         lack = f"{len(deviations):,} {'write' if len(deviations) == 1 else 'writes'} could not be checked: {why}"
         result.account.outside[EXPLAINED.id] = lack
-    elif any(status is Status.EXPLAINED for _, status in account.counts):
-        result.account.checked.append(EXPLAINED.id)
     else:
         result.account.outside[EXPLAINED.id] = f"it needs {EXPLAINED.needs}"
     # Such a write is outside the claim, but only its reader can tell a bug from a change between releases.
-    differing = [write for write in deviations if write.place in unmodelled and write.differences]
+    undecided = [write for write in deviations if write.status is Status.UNDECIDED]
+    differing = [write for write in undecided if write.place in unmodelled and write.differences]
     remarks += [_cite_doubt(_list_write(write, files), files) for write in _choose_examples(differing)]
     return result._replace(remarks=remarks)
 

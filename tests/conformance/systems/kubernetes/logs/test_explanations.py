@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from benchmarks.explain_speed import AuditedCluster, build_template, write_log
-from benchmarks.mutated_writes import FLAGGED, Mutator, check_batch, check_events
+from benchmarks.mutated_writes import FLAGGED, Mutator, check_batch, check_log, list_outcomes
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.details.check import FieldDifference
@@ -113,7 +113,7 @@ def test_a_wrong_image_is_shown_with_its_line_and_diff(check, policy):
 @pytest.mark.long
 def test_random_mutations_are_flagged_at_their_lines():
     events = record()
-    assert check_events(events, is_eks=False) == {}
+    assert list_outcomes(check_log(events, is_eks=False, snapshot=None)) == {}
     batches = Mutator(events, seed=1).draw_batches(3)
     assert len(batches) == 3
     for [mutation] in batches:
@@ -130,12 +130,13 @@ def test_a_diff_hides_confidential_values(check):
     assert "hunter2" not in repr(write)
 
 
-def test_an_unknown_release_proves_nothing(check):
+def test_an_unknown_release_excuses_only_what_differs_between_known_ones(check):
     events = json.loads(record_text(1, 20).replace("/v1.36.", "/v1.99."))
-    plant_image(events)
+    assert check(events).verdict is Verdict.HOLDS
+    line = plant_image(events)
     result = check(events)
-    assert list_statuses(result) == {"undecided"}
-    assert ID in result.details.not_judged
+    assert result.verdict is Verdict.UNKNOWN
+    assert [write.line for write in result.details.unexplained_writes if write.status == "unexplained"] == [line]
     assert 'image "app:1", where the reference has' in result.message
 
 

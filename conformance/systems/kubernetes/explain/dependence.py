@@ -1,0 +1,233 @@
+"""Decides for each field of a differing write whether what the recording lacks could change it, for explainer.py.
+
+The sync is run with several values for each unknown that it reads (worlds.py). A field that changes with them is excused. One
+that the reference always writes in the same way is not: no unseen node changes the image of a pod. A write is only undecided if,
+on some cache, all its differences are excused.
+
+Unseen pods could change any count. But an object that no request mentions does not change either, so it would be in the counts
+before and after, too. If the known objects alone give those, no further ones are assumed.
+
+The values are a sample. So a remaining difference keeps the property from holding, but does not prove a violation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import islice, takewhile
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
+from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
+from kubeproof.conformance.systems.kubernetes.explain.caches import Omission
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_stored, compare_write, decode_body
+from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
+from kubeproof.conformance.systems.kubernetes.explain.syncs import Sync, list_counterparts
+from kubeproof.conformance.systems.kubernetes.explain.worlds import START_S, Unknown, Variation, World, list_variations
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
+
+LIKELY_CACHES = 4
+"""If the reference sends nothing like a write on so many caches, there are no fields to compare."""
+MOST_CACHES = 300
+NEIGHBOURS = 20
+"""So many writes of a key before and after a write are its context."""
+NEAR_STATUSES = 6
+WITNESSES = 2
+"""Of the NEAR_STATUSES around a write, so many must follow from the known objects to rule out further ones."""
+
+
+class _Outcome(NamedTuple):
+    """What one sync sends in place of a write, the nearest first, and which unknowns it has read."""
+
+    misses: list[Miss]
+    unknowns: frozenset[Unknown]
+    has_lack: bool
+
+    @property
+    def is_equal(self) -> bool:
+        return any(not miss.differences for miss in self.misses)
+
+
+class _Probe(Search):
+    """A search in a world. `outcome` is that of its last guess, which `repeat` runs again with other values."""
+
+    def __init__(
+        self, subject: Subject, world: World, key: Hashable, calls: Sequence[Call], earlier: Sequence[Call], call: Call
+    ) -> None:
+        super().__init__(subject, world, key, calls, earlier, [call])
+        self._world = world
+        self._call = call
+
+    def _run(self, attempt: Attempt, omitted: frozenset[Omission], horizon: float) -> Sync:
+        self._last = attempt, omitted, horizon
+        self.outcome = self.repeat(None)
+        return Sync([], next((miss.request for miss in self.outcome.misses), None))
+
+    def repeat(self, variation: Variation | None) -> _Outcome:
+        attempt, omitted, horizon = self._last
+        world = self._world
+        world.variation = variation
+        try:
+            requests = list_counterparts(self._subject, attempt, self._call, omitted, horizon)
+        except READ_ERRORS:
+            # The sync has needed more of an assumed object or response than that has, such as the template of a revision.
+            return _Outcome([], frozenset(), has_lack=True)
+        misses = [
+            Miss(request, (*compare_write(self._call, decode_body(request), world.store, self._subject.ignored),))
+            for request in {request.body: request for request in requests}.values()
+        ]
+        return _Outcome(sorted(misses, key=lambda miss: miss.distance), frozenset(world.unknowns), bool(world.lack))
+
+
+class Dependence:
+    """Examines the writes of one key, which are in the order of their starts. `explained` has those that need no excuse."""
+
+    def __init__(
+        self, subject: Subject, store: Store, budget: Budget, key: Hashable, calls: Sequence[Call], explained: set[Call]
+    ) -> None:
+        self._subject = subject
+        self._store = store
+        self._budget = budget
+        self._key = key
+        self._calls = calls
+        self._explained = explained
+        self._likeliest: dict[int, list[_Outcome]] = {}
+
+    def find_unexcused(self, position: int) -> Miss | None:
+        """Return the nearest write of the reference with the differences that no unknown can change, or None."""
+        call = self._calls[position]
+        likeliest = self._list_likeliest(position)
+        if likeliest[-1].is_equal or likeliest[-1].has_lack or not any(outcome.misses for outcome in likeliest):
+            return None
+        ruled_out = set()
+        if Unknown.COUNTED_MEMBERS in likeliest[0].unknowns and self._has_all_counted(position):
+            ruled_out.add(Unknown.COUNTED_MEMBERS)
+        examined = set()
+        misses: list[Miss] = []
+        tried: list[Miss] = []
+        for count, probe in enumerate(self._try_caches(position)):
+            outcome = probe.outcome
+            if outcome.is_equal or outcome.has_lack:
+                return None
+            tried += outcome.misses[:1]
+            situation = outcome.unknowns, *[difference.path for miss in outcome.misses[:1] for difference in miss.differences]
+            if situation not in examined:
+                examined.add(situation)
+                miss = self._vary(call, probe, outcome.unknowns - ruled_out)
+                if miss is None:
+                    return None
+                misses.append(miss)
+            if count == MOST_CACHES:
+                break
+            if count >= LIKELY_CACHES and not self._budget.pay(count, 1, is_decisive=True):
+                misses = [_keep_common(miss, tried) for miss in misses]
+                break
+        return min((miss for miss in misses if miss.differences), key=lambda miss: miss.distance, default=None)
+
+    def _vary(self, call: Call, probe: _Probe, unknowns: frozenset[Unknown]) -> Miss | None:
+        """Return the differences on one cache that remain with all values of some unknowns, or None if all are excused."""
+        first = next(iter(probe.outcome.misses), Miss())
+        remaining = first.differences
+        for variation in list_variations(unknowns):
+            self._budget.spent += 1
+            outcome = probe.repeat(variation)
+            if outcome.has_lack or outcome.is_equal:
+                return None
+            others = [miss.differences for miss in outcome.misses]
+            if others and not first.request:
+                first = outcome.misses[0]
+                remaining = first.differences
+            if call.method == "PUT" and not (others and probe.outcome.misses):
+                # With some values the reference leaves the object as it is.
+                others.append(compare_stored(call, self._store) or ())
+            for other in others:
+                remaining = tuple(difference for difference in remaining if _remains(difference, first.differences, other))
+            if first.request and not remaining:
+                return None
+        return first._replace(differences=remaining)
+
+    def _has_all_counted(self, position: int) -> bool:
+        """Whether the statuses around a write follow from the known objects, and none of them differs as the write does."""
+        store = self._store
+        call = self._calls[position]
+        near = range(max(0, position - NEIGHBOURS), min(position + NEIGHBOURS, len(self._calls)))
+        statuses = [other for other in near if other != position and _is_status(self._calls[other])]
+        statuses = sorted(statuses, key=lambda other: abs(other - position))[:NEAR_STATUSES]
+        if call.began < store.calls[0].ended + START_S or store.find_lack(call.began, call.key.namespace):
+            return False
+        times = [self._calls[other].began for other in (position, *statuses)]
+        if store.has_unknown_change(call.key.namespace, min(times) - store.settings.lag_s, max(times)):
+            return False
+        fields = self._find_differing(position)
+        if any(fields & self._find_differing(other) for other in statuses if self._calls[other] not in self._explained):
+            return False
+        # On an older cache, a deleted pod could stand for an unseen one.
+        witnesses = (other for other in statuses if self._list_likeliest(other)[0].is_equal)
+        return len([*islice(witnesses, WITNESSES)]) == WITNESSES
+
+    def _find_differing(self, position: int) -> set[tuple[str, ...]]:
+        misses = [miss for outcome in self._list_likeliest(position) for miss in outcome.misses]
+        return {difference.path for difference in min((miss.differences for miss in misses), key=len, default=())}
+
+    def _list_likeliest(self, position: int) -> list[_Outcome]:
+        if position not in self._likeliest:
+            outcomes = self._likeliest[position] = []
+            for probe in islice(self._try_caches(position), LIKELY_CACHES):
+                outcomes.append(probe.outcome)
+                if probe.outcome.is_equal or probe.outcome.has_lack:
+                    break
+        return self._likeliest[position]
+
+    def _try_caches(self, position: int) -> Iterator[_Probe]:
+        """Run the sync on one cache after another. A status may end a sync that began with any write since the last one."""
+        call = self._calls[position]
+        before = self._calls[max(0, position - NEIGHBOURS) : position]
+        count = 0
+        if call.method == "PUT":
+            count = len([*takewhile(lambda other: may_share_sync(other, call, self._store), reversed(before))])
+        probes = []
+        for start in dict.fromkeys((position, position - count, position - min(1, count))):
+            earlier = self._calls[max(0, start - NEIGHBOURS) : start]
+            world = World(self._store, self._subject, call, self._calls[start].began, earlier)
+            probes.append(_Probe(self._subject, world, self._key, self._calls[start : position + 1], earlier, call))
+        while probes := [probe for probe in probes if not probe.has_ended]:
+            for probe in probes:
+                self._budget.spent += 1
+                probe.advance()
+                yield probe
+
+
+def may_share_sync(earlier: Call, call: Call, store: Store) -> bool:
+    """Whether a write may continue the sync of an earlier one. No sync goes on to replace what it has just stored."""
+    is_stored = earlier.method == "PUT" and earlier.is_accepted and earlier.path == call.path
+    return not is_stored and not _is_status(earlier) and call.began < earlier.ended + store.settings.lag_s
+
+
+def _is_status(call: Call) -> bool:
+    return call.subresource == "status" and call.is_accepted
+
+
+def _remains(difference: Difference, first: Sequence[Difference], other: Sequence[Difference]) -> bool:
+    """Whether one of the differences in a first world is unaffected by the change to another world."""
+    path = difference.path
+    if _is_item(difference):
+        # An unknown that adds or removes one item of a list could do so with any.
+        before, after = (
+            {item.path for item in world if _is_item(item) and item.path[:-1] == path[:-1]} for world in (first, other)
+        )
+        if before != after:
+            return False
+    # A world without an item says nothing about its fields.
+    return difference in other or any(len(outer) < len(path) and outer == path[: len(outer)] for outer, _, _ in other)
+
+
+def _is_item(difference: Difference) -> bool:
+    return difference.path[-1].startswith("[") and None in (difference.logged, difference.reference)
+
+
+def _keep_common(miss: Miss, tried: Sequence[Miss]) -> Miss:
+    """Keep the differences that all tried caches have. After a short search, an untried one may explain any other."""
+    common = [difference for difference in miss.differences if all(difference in other.differences for other in tried)]
+    return miss._replace(differences=tuple(common))

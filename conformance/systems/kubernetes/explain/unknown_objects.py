@@ -1,0 +1,183 @@
+"""Makes values for the objects that a recording never mentions, for worlds.py.
+
+Some of them must exist, because logged objects refer to them: the node of a pod, or the Service of an EndpointSlice. Each gets a
+*stand-in* that suits these references. Any number of others may exist, and *twins* of the known objects represent these.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import MANY, SCALE, STATUS, vary_fields
+from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
+    ENDPOINT_SLICES,
+    ENDPOINTS,
+    NODES,
+    PODS,
+    REPLICA_SETS,
+    Object,
+    Resource,
+)
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.client.view import Key, key_of
+from kubeproof.impl.controllers.adoption import labels_of
+from kubeproof.impl.controllers.daemon_pods import GENERATION, GENERATION_LABEL
+from kubeproof.impl.controllers.deployment_revisions import REVISION, revision_of
+from kubeproof.impl.controllers.endpoint_slice import ZONE
+from kubeproof.impl.controllers.pods import pod_of, reference_to
+from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of
+from kubeproof.impl.controllers.services import HEADLESS
+
+LONG_AGO = timestamp(0)
+POD_STATES = ("Ready", "Running", "Pending", "Terminating", "Succeeded", "Failed")
+TWINNED = 8
+"""So many known objects of a selection get twins, among them the first and the last."""
+
+
+def make_object(key: Key, **metadata: object) -> Object:
+    """Return an object that has no more than every stored one."""
+    known = {"namespace": key.namespace, "name": key.name, "uid": key.name, "resourceVersion": ANY_REVISION}
+    return {"metadata": known | {"creationTimestamp": LONG_AGO} | metadata, "spec": {}, "status": {}}
+
+
+def put_in_state(pod: Object, state: str) -> Object:
+    """Return a pod in one of POD_STATES."""
+    metadata = {name: field for name, field in pod["metadata"].items() if name != "deletionTimestamp"}
+    if state == "Terminating":
+        metadata["deletionTimestamp"] = LONG_AGO
+    if state == "Pending":
+        return pod | {"metadata": metadata, "status": {"phase": state}}
+    is_ready = state in ("Ready", "Terminating")
+    status = {
+        "phase": "Running" if is_ready else state,
+        "conditions": [{"type": "Ready", "status": str(is_ready), "lastTransitionTime": LONG_AGO}],
+        "podIP": "192.0.2.1",
+        "podIPs": [{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}],
+    }
+    return pod | {"metadata": metadata, "status": status}
+
+
+# ---- stand-ins
+
+
+def infer_node(name: str, call: Call, owner: Object | None) -> Object:
+    """Return a node that has the zone which a write gives it, and the labels that the synced workload asks for."""
+    labels = dict(at(owner, "spec", "template", "spec", "nodeSelector") or {})
+    for endpoint in items(call.body, "endpoints"):
+        if endpoint.get("nodeName") == name and "zone" in endpoint:
+            labels[ZONE] = endpoint["zone"]
+    return make_object(Key("", name), labels=labels)
+
+
+def infer_service(key: Key, call: Call, store: Store) -> Object | None:
+    """Return a Service that has the ports and labels of some written endpoints, and selects their pods."""
+    if call.resource not in (ENDPOINTS, ENDPOINT_SLICES) or call.method == "DELETE":
+        return None
+    subsets = [*items(call.body, "subsets")] or [call.body]
+    listed = [
+        item for subset in subsets for name in ("endpoints", "addresses", "notReadyAddresses") for item in items(subset, name)
+    ]
+    labels = []
+    for endpoint in listed:
+        pod = Key(key.namespace, at(endpoint, "targetRef", "name"))
+        recent = store.list_recent(PODS, pod, call.began - store.settings.lag_s, call.began)
+        labels += [set(labels_of(version.value).items()) for version in recent if version.value]
+    if not labels:
+        return None
+    address = listed[0].get("ip") or listed[0]["addresses"][0]
+    spec = {
+        "selector": dict(sorted(set.intersection(*labels))),
+        "ports": subsets[0].get("ports"),
+        "ipFamilies": ["IPv6" if ":" in address else "IPv4"],
+        "clusterIP": "None" if HEADLESS in labels_of(call.body) else address,
+    }
+    uid = next((owner["uid"] for owner in items(call.body, "metadata", "ownerReferences")), "")
+    return make_object(key, uid=uid, labels=labels_of(call.body)) | {"apiVersion": "v1", "kind": "Service", "spec": spec}
+
+
+def vary_stand_in(resource: Resource, value: Object, *, is_raised: bool) -> Object:
+    """Return a stand-in with other values for what was assumed about it."""
+    if resource == NODES:
+        return value | {"metadata": value["metadata"] | {"labels": labels_of(value) | {ZONE: "other"}}}
+    if is_raised:
+        return value | {"spec": value["spec"] | {"publishNotReadyAddresses": True, "trafficDistribution": "PreferSameNode"}}
+    return value | {"spec": value["spec"] | {"ports": [{"port": 1, "protocol": "TCP"}]}}
+
+
+def infer_ordinals(owner: Object) -> Iterator[Object]:
+    """Yield the pods that a StatefulSet has if it is healthy."""
+    pod = pod_of(owner["spec"]["template"], owner)
+    labels = labels_of(pod) | {REVISION_LABEL: owner["status"].get("currentRevision")}
+    namespace, name = key_of(owner)
+    start = at(owner, "spec", "ordinals", "start") or 0
+    for ordinal in range(start, start + min(owner["status"].get("replicas", 0), owner["spec"]["replicas"], MANY)):
+        value = make_object(Key(namespace, f"{name}-{ordinal}"), **pod["metadata"] | {"labels": labels})
+        yield put_in_state(value | {"apiVersion": "v1", "kind": "Pod", "spec": pod["spec"]}, "Ready")
+
+
+def infer_revisions(owner: Object, known: Sequence[Object], pods: Sequence[Object]) -> Iterator[Object]:
+    """Yield the revisions that the status of a StatefulSet or the pods of a DaemonSet name."""
+    status = owner["status"]
+    latest = status.get("updateRevision")
+    generation = at(owner, "metadata", "annotations", GENERATION)
+    for labels in map(labels_of, pods):
+        if generation and labels.get(GENERATION_LABEL) == generation:
+            latest = latest or f"{owner['metadata']['name']}-{labels.get(REVISION_LABEL)}"
+    if not latest or any(revision["data"] == data_of(owner) for revision in known):
+        latest = None
+    else:
+        yield make_revision(owner, latest) | {"data": data_of(owner)}
+    if status.get("currentRevision") not in (None, latest):
+        yield make_revision(owner, status["currentRevision"])
+
+
+def make_revision(owner: Object, name: str) -> Object:
+    """Return an old revision without a template."""
+    labels = labels_of(owner["spec"]["template"]) | {REVISION_LABEL: name.rpartition("-")[2]}
+    value = make_object(Key(owner["metadata"]["namespace"], name), labels=labels, ownerReferences=[reference_to(owner)])
+    return value | {"data": {}, "revision": 0}
+
+
+# ---- twins
+
+
+def make_twins(resource: Resource, known: Sequence[Object], *, is_raised: bool) -> Iterator[Object]:
+    """Yield further objects like some known ones: healthy ones that raise each count, or else some in every other state.
+
+    The twin of a pod is on the twin of a node with the same number.
+    """
+    for number in range(TWINNED):
+        original = known[number * (len(known) - 1) // (TWINNED - 1)]
+        node = f"unknown-{number}"
+        # The pods of a StatefulSet must have its name and an ordinal.
+        name = node if resource == NODES else f"{original['metadata']['name'].rpartition('-')[0]}-{MANY + number}"
+        twin = original | {"metadata": original["metadata"] | {"name": name, "uid": node}}
+        if resource == PODS:
+            twin["spec"] = twin["spec"] | {"nodeName": node}
+            yield put_in_state(twin, "Ready" if is_raised else POD_STATES[1 + number % (len(POD_STATES) - 1)])
+        elif resource == NODES and (is_raised or number % 2):
+            yield twin | {"spec": {}}
+        elif resource == NODES:
+            yield make_object(Key("", node)) | {"spec": {"taints": [{"key": "unknown", "effect": "NoSchedule"}]}}
+        elif resource == REPLICA_SETS:
+            yield _vary_replica_set(twin, is_raised=is_raised)
+        elif resource == CONTROLLER_REVISIONS:
+            yield twin | {"data": {}, "revision": twin["revision"] + MANY}
+        elif resource != ENDPOINT_SLICES:  # A further slice holds other pods, which their twins represent.
+            yield twin
+
+
+def _vary_replica_set(twin: Object, *, is_raised: bool) -> Object:
+    """Return a large ReplicaSet with a later revision, which is available or not."""
+    twin = vary_fields(twin, [STATUS], is_raised=is_raised)
+    annotations = twin["metadata"].get("annotations") or {}
+    revision = {REVISION: str(revision_of(twin) + MANY)}
+    twin["metadata"] = twin["metadata"] | {"annotations": annotations | revision, "creationTimestamp": LONG_AGO}
+    if not is_raised:
+        twin["spec"] = twin["spec"] | {"template": twin["spec"]["template"] | {"spec": {}}}
+    return vary_fields(twin, SCALE, is_raised=True)

@@ -1,0 +1,258 @@
+"""A cache that has values for what a recording lacks, so that dependence.py can run one sync with several of them.
+
+By default each unknown has its likeliest value, and a `Variation` gives others to one kind of unknowns. A world notes which kinds
+a sync has read. What it has no values for is a `lack`, as in any cache, and may change everything.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from enum import IntEnum, auto
+from math import inf
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
+from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
+    POD_STATES,
+    infer_node,
+    infer_ordinals,
+    infer_revisions,
+    infer_service,
+    make_object,
+    make_revision,
+    make_twins,
+    put_in_state,
+    vary_stand_in,
+)
+from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
+    ANYTHING,
+    STATUS,
+    Field,
+    find_overwritten,
+    find_unsteady,
+    vary_fields,
+)
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_START, Version
+from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
+    DAEMON_SETS,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
+    REPLICA_SETS,
+    SERVICES,
+    STATEFUL_SETS,
+    Object,
+    Resource,
+)
+from kubeproof.impl.client.view import Index, Key, by_controller, key_of
+from kubeproof.impl.controllers.daemon_pods import target_of
+from kubeproof.impl.release import SUPPORTED
+
+COUNTED = (PODS, NODES, REPLICA_SETS)
+"""The collections whose objects a status counts."""
+START_S = 2
+"""For so long after the start of a recording, a cache may well have versions that were replaced before it."""
+
+
+class Unknown(IntEnum):
+    """A kind of thing that a recording lacks."""
+
+    COUNTED_MEMBERS = auto()
+    """The objects of COUNTED that a selection has besides the known ones."""
+    OTHER_MEMBERS = auto()
+    OBJECTS = auto()
+    """The content of objects that a sync gets by their names."""
+    POD_STATES = auto()
+    FIELDS = auto()
+    """Some fields in versions of other objects than pods."""
+    RELEASE = auto()
+
+
+class Variation(NamedTuple):
+    """One of the values of an unknown, by its number."""
+
+    unknown: Unknown
+    number: int
+
+
+def list_variations(unknowns: Iterable[Unknown]) -> Iterator[Variation]:
+    """Yield the values to try for some unknowns. Most have a high one and a low one."""
+    counts = {Unknown.POD_STATES: len(POD_STATES) + 1, Unknown.RELEASE: len(SUPPORTED)}
+    for unknown in sorted(unknowns):
+        for number in range(counts.get(unknown, 2)):
+            yield Variation(unknown, number)
+
+
+class World(Cache):
+    """The caches for one logged write, in a sync that began at `until`. `earlier` are the writes of its key before that."""
+
+    def __init__(self, store: Store, subject: Subject, call: Call, until: float, earlier: Sequence[Call]) -> None:
+        self.variation: Variation | None = None
+        self._call = call
+        self._earlier = earlier
+        self._may_lack_writes = bool(store.find_lack(call.began, call.key.namespace))
+        self._open: dict[Hashable, str] = {}
+        self._fields: dict[Version, set[Field]] = {}
+        settings = store.settings
+        lag_s = settings.longest_lag_s if store.is_disturbed(until) else settings.lag_s
+        release = call.release or SUPPORTED[0]
+        super().__init__(
+            store, release, call.key.namespace, until - lag_s, until + settings.skew_s, subject.digests, subject.rereads
+        )
+
+    def reset(self, omitted: frozenset[Omission], pending: list[Call], horizon: float = inf) -> None:
+        super().reset(omitted, pending, horizon)
+        self.lack = ""
+        self.unknowns: set[Unknown] = set()
+        self._owner: Object | None = None
+        if self._call.release is None:
+            self.release = SUPPORTED[self._choose_value(Unknown.RELEASE) or 0]
+
+    def _note_unknown(self, what: str) -> None:
+        self._noted = what
+
+    def _choose_value(self, unknown: Unknown) -> int | None:
+        """Note that the sync reads an unknown. Return the number of its value, or None for the likeliest one."""
+        self.unknowns.add(unknown)
+        if self.variation and self.variation.unknown is unknown:
+            return self.variation.number
+        return None
+
+    # ---- objects
+
+    def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
+        value = super().get(resource, key) or self._infer(resource, Key(*key))
+        if resource in (DAEMON_SETS, STATEFUL_SETS):
+            self._owner = value
+        return value
+
+    def reread(self, resource: Resource, key: Key) -> Object | None:
+        return super().reread(resource, key) or self._infer(resource, key)
+
+    def _infer(self, resource: Resource, key: Key) -> Object | None:
+        """Return a stand-in for an object that the cache lacks, unless it is known to be absent."""
+        if not key.name or not self._is_unmentioned(resource, key):
+            return None
+        if resource == PERSISTENT_VOLUME_CLAIMS and self._owner and self._call.resource != resource:
+            return make_object(key)  # A StatefulSet only makes sure that it exists.
+        value = None
+        if resource == NODES and self._call.resource.plural == "endpointslices":
+            value = infer_node(key.name, self._call, None)
+        elif resource == SERVICES:
+            value = infer_service(key, self._call, self.store)
+        if value is None:
+            self._noted = ""
+            self.list_recent(resource, key, self.until)
+            self.note_lack(self._noted or self.store.find_lack(self.until, key.namespace))
+            return None
+        number = self._choose_value(Unknown.OBJECTS)
+        return value if number is None else vary_stand_in(resource, value, is_raised=not number)
+
+    def _is_unmentioned(self, resource: Resource, key: Key) -> bool:
+        return not any(version.value for version in self.store.list_versions(resource, key))
+
+    # ---- selections
+
+    def _check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
+        self._noted = ""
+        super()._check_selection(resource, index, value)
+        is_of_orphans = index is by_controller and isinstance(value, tuple)
+        if not is_of_orphans:
+            self._open[resource, index, value] = self._noted or self.store.find_lack(self.until, self.namespace)
+
+    def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
+        members = super().select(resource, index, value)
+        lack = self._open.get((resource, index, value))
+        if not lack:
+            return members
+        number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
+        inferred = [
+            other for other in self._infer_members(resource, index, value) if self._is_unmentioned(resource, key_of(other))
+        ]
+        if number is None:
+            return members + inferred
+        known = members + inferred + self._list_ever(resource, index, value)
+        if not known and resource == CONTROLLER_REVISIONS and self._owner:
+            known = [make_revision(self._owner, "unknown")]
+        if not known:
+            # The twin of an owner needs no dependents of its own.
+            if not str(value).startswith("unknown-"):
+                self.note_lack(lack)
+            return members
+        if number:
+            inferred = []
+        return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
+
+    def _list_ever(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
+        """Return a state of each object that a selection has at some time near the write."""
+        found = []
+        for key in self.store.select_keys(resource, index, value, self.since, self.until + self.store.settings.lag_s):
+            states = (version.value for version in self.store.list_versions(resource, key) if version.value)
+            if state := next((state for state in states if value in index(state)), None):
+                found.append(state)
+        return found
+
+    def _infer_members(self, resource: Resource, index: Index, value: Hashable) -> Iterable[Object]:
+        owner = self._owner
+        if owner is None:
+            return ()
+        if resource == PODS:
+            return infer_ordinals(owner) if owner["kind"] == "StatefulSet" else ()
+        pods = self._list_ever(PODS, by_controller, owner["metadata"]["uid"])
+        if resource == NODES:
+            return [infer_node(name, self._call, owner) for name in sorted({*map(target_of, pods)})]
+        return infer_revisions(owner, self._list_ever(resource, index, value), pods)
+
+    # ---- versions
+
+    def _read_version(self, key: Key, version: Version) -> Object | None:
+        resource = version.call.resource
+        if version not in self._fields:
+            self._fields[version] = self._find_unknown_fields(key, version)
+        fields = self._fields[version]
+        value = version.value
+        if not fields or (resource == NODES and self._is_unmentioned(resource, key)):
+            return value
+        is_written = (resource, key) == (self._call.resource, self._call.key)
+        if resource == PODS and value and not is_written:
+            number = self._choose_value(Unknown.POD_STATES)
+            if number is None:
+                return value
+            return put_in_state(value, POD_STATES[number]) if number < len(POD_STATES) else None
+        if ANYTHING in fields and self._has_woken(version):
+            return None
+        if not value or ANYTHING in fields or (is_written and not self._call.subresource):
+            self.note_lack(version.lack or self.store.find_lack(self._call.began, self.namespace))
+            return value
+        number = self._choose_value(Unknown.FIELDS)
+        return value if number is None else vary_fields(value, fields, is_raised=not number)
+
+    def _find_unknown_fields(self, key: Key, version: Version) -> set[Field]:
+        store = self.store
+        resource = version.call.resource
+        if not version.lack and not self._may_lack_writes:
+            return {STATUS} if resource == PODS and version.value and not store.has_kubelets else set()
+        if not version.lack and not version.value:
+            return set()
+        versions = store.list_versions(resource, key)
+        position = versions.index(version)
+        later = versions[position + 1 :]
+        if self._may_lack_writes or not all(earlier.lack for earlier in versions[:position]):
+            return find_unsteady(version, later)
+        if not version.value:
+            return {ANYTHING}
+        fields = find_overwritten(later)
+        if self.until < store.calls[0].ended + START_S or (resource == PODS and not store.has_kubelets):
+            fields.add(STATUS)
+        return fields
+
+    def _has_woken(self, version: Version) -> bool:
+        """Whether the controller was idle until the first logged change of an object, so that it is reacting to that."""
+        changed = version.call.began
+        if version.lack != NO_START or changed >= self.until or version.call.sender:
+            return False
+        return not any(changed - START_S < call.began < changed for call in self._earlier)
