@@ -71,6 +71,11 @@ def _list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
         if has_statistics or field not in _STATISTICS:
             label = get_field_label(field)
             yield f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
+    if isinstance(result.details, CheckDetails) and result.details.writes:
+        counts = result.details.writes.values()
+        decided = sum(own.explained + own.unexplained for own in counts)
+        if total := decided + sum(own.undecided for own in counts):
+            yield f"{decided:,} of {total:,} writes decided"
 
 
 def get_field_label(field: str) -> str:
