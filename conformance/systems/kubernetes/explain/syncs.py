@@ -104,7 +104,7 @@ def _accept(request: Request, body: Any) -> Response:
         return Response(200, body)
     resource, key = parse_path(request.path)
     key = key._replace(name=key.name or at(body, "metadata", "name"))
-    return Response(200, {"status": {}} | make_stand_in(Call(0, "", request.method, resource, key, "", body, 200, None, 0, 0)))
+    return Response(200, make_stand_in(Call(0, "", request.method, resource, key, "", body, 200, None, 0, 0)))
 
 
 def _drive(subject: Subject, attempt: Attempt, respond: Callable[[Request], Response | None]) -> Request | None:

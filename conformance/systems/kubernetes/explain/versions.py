@@ -273,7 +273,7 @@ def _name_opaque(call: Call) -> Object | None:
 def make_stand_in(call: Call) -> Object:
     """Return the sent object in place of a stored one that is not recorded. Whatever reads it must note a lack."""
     body = call.body if call.method in ("POST", "PUT") and call.body else {}
-    return body | {"metadata": (body.get("metadata") or {}) | _make_metadata(call)}
+    return {"status": {}} | body | {"metadata": (body.get("metadata") or {}) | _make_metadata(call)}
 
 
 def _make_metadata(call: Call) -> Object:
