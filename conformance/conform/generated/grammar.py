@@ -44,7 +44,7 @@ class Tagged(NamedTuple):
     value: Any
 
 
-class Family(msgspec.Struct, forbid_unknown_fields=True):
+class Family(msgspec.Struct, forbid_unknown_fields=True, eq=False):
     """A kind of plan. Each starts with the `first` moves, in a cluster with one of these numbers of `nodes`."""
 
     name: str
@@ -77,10 +77,16 @@ class _Loader(yaml.SafeLoader):
 yaml.add_multi_constructor("!", _Loader.construct_tagged, _Loader)
 
 
+def read_grammar(path: Path) -> Object:
+    """Return the content of a file in the notation."""
+    content: Object = yaml.load(path.read_bytes(), _Loader)
+    return content
+
+
 @cache
 def load_families() -> dict[str, Family]:
     """Return all families by their names. The parts of each include the common ones of all files."""
-    files = [yaml.load(path.read_bytes(), _Loader) for path in sorted(FOLDER.glob("*.yaml"))]
+    files = [read_grammar(path) for path in sorted(FOLDER.glob("*.yaml"))]
     common = {name: part for file in files for name, part in file.get("parts", {}).items()}
     return {
         name: msgspec.convert(fields | {"name": name, "parts": common | fields["parts"]}, Family)
@@ -90,9 +96,9 @@ def load_families() -> dict[str, Family]:
 
 
 @cache
-def build_strategy(family: str, part: str) -> st.SearchStrategy[Any]:
+def build_strategy(family: Family, part: str) -> st.SearchStrategy[Any]:
     """Return the strategy that draws a part of a family."""
-    return _make_strategy(_compile(load_families()[family].parts[part], family))
+    return _make_strategy(_compile(family.parts[part], family))
 
 
 def merge_fields(*values: Object) -> Object:
@@ -107,7 +113,7 @@ def merge_fields(*values: Object) -> Object:
     return merged
 
 
-def _compile(value: Any, family: str) -> Builder:
+def _compile(value: Any, family: Family) -> Builder:
     match value:
         case Tagged("use", name):
             return _draw_from(build_strategy(family, name))
@@ -121,12 +127,12 @@ def _compile(value: Any, family: str) -> Builder:
             return lambda _: "web-".ljust(int(length), "x")
         case Tagged("change", name):
             changes = []
-            for key, child in load_families()[family].parts[name].items():
+            for key, child in family.parts[name].items():
                 field, _ = split_key(key)
                 changes.append(_sometimes(_compile({field: child}, family), _compile({field: None}, family), REMOVAL_PERCENT))
             return _choose(changes)
         case Tagged(tag, _):
-            raise ValueError(f"the family {family} has the unknown tag !{tag}")
+            raise ValueError(f"the family {family.name} has the unknown tag !{tag}")
         case _ if _is_constant(value):
             return lambda _: value
         case list():
@@ -137,7 +143,7 @@ def _compile(value: Any, family: str) -> Builder:
             return lambda draw: merge_fields(*[build(draw) for build in fields])
 
 
-def _compile_field(key: str, value: Any, family: str) -> Builder:
+def _compile_field(key: str, value: Any, family: Family) -> Builder:
     name, percent = split_key(key)
     build_value = _compile(value, family)
 

@@ -91,7 +91,7 @@ class MoveChooser:
             if not self._may_apply(part, cluster):
                 continue
             seed = self._random.getrandbits(48)
-            move = Move(part, seed, draw(build_strategy(self._family.name, part), make_entropy(seed)))
+            move = Move(part, seed, draw(build_strategy(self._family, part), make_entropy(seed)))
             move = move._replace(rests=self._random.random() >= HASTE)
             if "wait" not in move.value:
                 _, kind, placeholder = _split_head(move.value, self._family)

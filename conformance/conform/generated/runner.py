@@ -100,7 +100,7 @@ class Runner:
         for nodes in family.nodes:
             self._get_cluster(GeneratedPlan(0, 0, name, nodes))
         for move in family.moves:
-            draw(build_strategy(name, move), make_entropy(0))
+            draw(build_strategy(family, move), make_entropy(0))
 
     def run(self, plan: GeneratedPlan, patience_s: float) -> Run:
         """Run a plan. If it has no steps yet, they are drawn on the way."""

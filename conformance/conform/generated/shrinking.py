@@ -13,7 +13,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from kubeproof.conformance.conform.generated.drawing import make_entropy, shrink
-from kubeproof.conformance.conform.generated.grammar import build_strategy
+from kubeproof.conformance.conform.generated.grammar import build_strategy, load_families
 from kubeproof.conformance.conform.generated.moves import Move
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.impl.apiserver.strategy import Object
@@ -80,7 +80,7 @@ class _Shrinker:
             passed.append(value)
             return False
 
-        shrink(build_strategy(self.best.family, move.name), make_entropy(move.seed), accept)
+        shrink(build_strategy(load_families()[self.best.family], move.name), make_entropy(move.seed), accept)
 
     def _consider_move(self, index: int, move: Move) -> bool:
         moves = self.best.moves

@@ -64,7 +64,7 @@ def test_each_field_of_the_schema_is_in_the_grammar_or_omitted_for_a_reason():
 
 
 def test_a_seed_decides_a_value_and_an_optional_field_has_its_share():
-    strategy = build_strategy("spread", "labels")
+    strategy = build_strategy(load_families()["spread"], "labels")
     drawn = [draw(strategy, make_entropy(seed)) for seed in range(100)]
     assert drawn[:10] == [draw(strategy, make_entropy(seed)) for seed in range(10)]
     assert 10 <= sum("version" in labels for labels in drawn) <= 30

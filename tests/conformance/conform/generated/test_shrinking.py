@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.conformance.conform.generated.drawing import draw, make_entropy
-from kubeproof.conformance.conform.generated.grammar import build_strategy
+from kubeproof.conformance.conform.generated.grammar import build_strategy, load_families
 from kubeproof.conformance.conform.generated.moves import Move
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
@@ -13,7 +13,9 @@ NAMES = ["create", "scale", "change", "scale", "roll-out", "change", "wait", "sc
 
 
 def make_plan(seed):
-    moves = [Move(name, seed, draw(build_strategy("stateful-set", name), make_entropy(seed)), "web") for name in NAMES]
+    moves = [
+        Move(name, seed, draw(build_strategy(load_families()["stateful-set"], name), make_entropy(seed)), "web") for name in NAMES
+    ]
     return GeneratedPlan(1, 0, "stateful-set", 3, tuple(moves))
 
 

@@ -1,0 +1,49 @@
+"""Checks a recording in the forms that users have: whole, rotated, with a snapshot, and cut at random places."""
+
+from __future__ import annotations
+
+import tempfile
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from random import Random
+
+import msgspec
+
+import kubeproof
+from benchmarks.real_logs.recording import SNAPSHOTS
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+
+def check_recording(folder: Path, seed: int, cuts: int) -> Counter[Verdict]:
+    """Print the result of each form, and count the verdicts."""
+    verdicts: Counter[Verdict] = Counter()
+    for form, paths in _list_forms(folder, Random(seed), cuts):
+        result = kubeproof.check(*paths)
+        verdicts[result.verdict] += 1
+        print(f"{result.verdict:9} {folder}: {form}: {_describe(result)}", flush=True)
+    return verdicts
+
+
+def _list_forms(folder: Path, random: Random, cuts: int) -> Iterator[tuple[str, list[Path]]]:
+    for names in (["audit.log"], ["running.log"], ["running.log", random.choice(SNAPSHOTS)]):
+        yield " ".join(names), [folder / name for name in names]
+    lines = (folder / "audit.log").read_bytes().splitlines(keepends=True)
+    with tempfile.TemporaryDirectory() as temporary:
+        path = Path(temporary, "cut.log")
+        for number in range(cuts):
+            start, end = sorted(random.sample(range(len(lines)), 2))
+            start, end = ((start, end), (0, end), (start, len(lines)))[number % 3]
+            path.write_bytes(b"".join(lines[start:end]))
+            yield f"lines {start + 1} to {end} of audit.log", [path]
+
+
+def _describe(result: Result) -> str:
+    if result.verdict is Verdict.INVALID:
+        return result.message
+    writes: Counter[str] = Counter()
+    for counts in (result.get_details(CheckDetails).writes or {}).values():
+        writes.update(msgspec.structs.asdict(counts))
+    summary = "writes: " + ", ".join(f"{count} {status}" for status, count in writes.items() if count)
+    return summary if result else f"{summary}\n  {result.message}"

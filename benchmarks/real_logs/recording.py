@@ -1,0 +1,87 @@
+"""Records one cluster in a folder.
+
+| file | content |
+|---|---|
+| audit.log | the whole log |
+| running.log | the log without the part in which the nodes and the first workloads were created |
+| start.yaml, middle.yaml, end.yaml | `kubectl get -o yaml` just before running.log, halfway through it, and at its end |
+| recording.json | the version, the seed, the number of steps, and the `line` of audit.log with which running.log starts |
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Sequence
+from contextlib import ExitStack
+from itertools import cycle, islice
+from pathlib import Path
+from random import Random
+
+from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
+from benchmarks.real_logs.plans import WATCHED, ObjectCache, RunningPlan
+from kubeproof.conformance.conform.generated.grammar import Family
+from kubeproof.conformance.conform.generated.plan import NODE_LABELS
+
+SNAPSHOTS = ("start.yaml", "middle.yaml", "end.yaml")
+LISTED = (
+    *(resource.plural for resource in WATCHED),
+    *("namespaces", "serviceaccounts", "leases", "limitranges", "priorityclasses", "runtimeclasses", "clusterroles"),
+    *("storageclasses", "csinodes", "csidrivers", "csistoragecapacities", "volumeattachments"),
+)
+ROUND_S = 10
+"""In this time, each plan takes one step."""
+REST_S = 15
+DELETED_NAMESPACES = 2
+
+
+def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int, steps: int) -> None:
+    """Run plans in a new cluster, each with so many steps after its first ones. The folder must not exist."""
+    folder.mkdir(parents=True)
+    log = folder / "audit.log"
+    start, middle, end = (folder / name for name in SNAPSHOTS)
+    random = Random(seed)
+    deck = [family for family in families for _ in range(family.weight)]
+    random.shuffle(deck)
+    with ExitStack() as stack:
+        cluster = RealCluster(stack, log)
+        for name, labels in zip(NODE_NAMES, NODE_LABELS, strict=False):
+            cluster.add_machine(name, labels)
+        objects = ObjectCache(cluster)
+        plans = [
+            RunningPlan(cluster, objects, family, number, random.getrandbits(48), steps)
+            for number, family in enumerate(islice(cycle(deck), plan_count), 1)
+        ]
+        for plan in plans:
+            plan.set_up()
+            for _ in plan.family.first:
+                plan.advance()
+                cluster.run_for(TURN_S)
+        cluster.run_for(REST_S)
+        _take_snapshot(cluster, start)
+        skipped = log.read_bytes().count(b"\n")
+        for step in range(steps):
+            if step == steps // 2:
+                _take_snapshot(cluster, middle)
+            for plan in plans:
+                plan.advance()
+                cluster.run_for(ROUND_S / len(plans))
+        for plan in plans[:DELETED_NAMESPACES]:
+            plan.delete_namespace()
+        cluster.run_for(REST_S)
+        _take_snapshot(cluster, end)
+    with log.open("rb") as whole, (folder / "running.log").open("wb") as running:
+        running.writelines(islice(whole, skipped, None))
+    summary = {"version": cluster.version, "seed": seed, "steps": sum(plan.step_count for plan in plans), "line": skipped + 1}
+    (folder / "recording.json").write_text(json.dumps(summary) + "\n")
+    print(f"recorded  {folder}: {summary['steps']} steps on Kubernetes {cluster.version}", flush=True)
+
+
+def _take_snapshot(cluster: RealCluster, path: Path) -> None:
+    connection = [f"--kubeconfig={cluster.kubeconfig}", f"--cache-dir={cluster.kubeconfig.with_name('cache')}"]
+    command = ["kubectl", *connection, "get", ",".join(LISTED), "--all-namespaces", "--output=yaml"]
+    with path.open("wb") as output, subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL) as kubectl:
+        while kubectl.poll() is None:
+            cluster.run_for(TURN_S)
+    if kubectl.returncode:
+        raise subprocess.CalledProcessError(kubectl.returncode, command)
