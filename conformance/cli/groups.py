@@ -76,6 +76,7 @@ def print_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]
         if result.kind != "manifests" and decide_ci_verdict(result) is not Verdict.HOLDS:
             report.print(result, its_lines)
     report.print_lines([*_summarize_manifests(results), _format_total(results)])
+    report.omitted["passed part"] += sum(map(bool, results))
     return report.end(results)
 
 

@@ -23,8 +23,6 @@ def format_component_result(result: Result) -> list[str]:
     details = result.details
     lines = []
     if isinstance(details, ComponentDetails) and details.table:
-        if details.version:
-            lines += label_lines("version", [details.version])
         table = tabulate_faults(details.table)
         lines += tabulate(table, heads=1, right=range(1, len(table[0])))
         effects = tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards)

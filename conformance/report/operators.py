@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.opening import advise
 from kubeproof.conformance.report.results import format_release, format_result, format_unchecked, format_verdict, make_printable
-from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, FailureGroup
+from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, ComponentDetails, FailureGroup
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 WRITES_MAX = 14
@@ -29,7 +29,10 @@ def format_operator_result(result: Result) -> list[str]:
     groups = details.groups
     noun = "group" if len(groups) == 1 else "groups"
     failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
-    figures = ", ".join(filter(None, (f"{details.tests:,} tests{failed}", format_release(result), f"{result.seconds:.0f} s")))
+    version = details.version if isinstance(details, ComponentDetails) else None
+    figures = ", ".join(
+        filter(None, (version, f"{details.tests:,} tests{failed}", format_release(result), f"{result.seconds:.0f} s"))
+    )
     first = f"{format_verdict(result.verdict)}  {make_printable(result.subject)}  ({figures})"
     lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
     if lines and groups:
@@ -42,7 +45,7 @@ def format_operator_result(result: Result) -> list[str]:
         lines += label_lines("doubts", details.gaps)
     denied = label_lines("denied", [request.message for request in details.denied])
     lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
-    lines += detail(label_lines("accepted", [effect.message for effect in details.accepted]), "accepted effect")
+    lines += keep_first(label_lines("accepted", [effect.message for effect in details.accepted]), 1, "more accepted effect")
     lines += detail(label_lines("masked", details.masks), "masked field")
     lines += keep_first(label_lines("notes", details.notes), 1, "more note")
     if advice := advise(result):

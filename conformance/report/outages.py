@@ -98,13 +98,21 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) ->
         for note in row.notes:
             notes.setdefault(note, []).append(row.failure)
     yield from detail([f"note: {note} ({_name_some(failures, NAMED_MAX)})" for note, failures in notes.items()], "note")
-    for hazard in {(hazard.workload, hazard.id): hazard for row in rows for hazard in row.hazards}.values():
-        command = keep_whole(f"  steps and prevention: {hazard.command}")
-        yield from detail([f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}", command], "hazard", 1)
+    yield from _format_hazards(rows)
     omitted = [f"not modelled: {text}" for text in rows[0].not_modelled]
     is_undecided = any(row.not_judged for row in rows)
     yield from omitted if is_undecided else keep_first(omitted, 1, "more unmodelled part")
     yield from detail([f"assumed: {text}" for text in rows[0].assumptions_made], "assumption")
+
+
+def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
+    hazards = {(hazard.workload, hazard.id): hazard for row in rows for hazard in row.hazards}.values()
+    lines = []
+    for hazard in hazards:
+        lines.append(f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}")
+        lines.append(keep_whole(f"  steps and prevention: {hazard.command}"))
+    names = ", ".join(dict.fromkeys(hazard.id for hazard in hazards))
+    return abridge(lines, [f"hazards that Kubernetes allows: {names}"])
 
 
 def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:

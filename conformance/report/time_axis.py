@@ -18,6 +18,7 @@ import msgspec
 from msgspec import structs
 
 from kubeproof.conformance.report.fields import get_incident
+from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.results import INDENT, format_check_result, format_write_diff, make_printable
 from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import PropertyViolation
@@ -61,7 +62,8 @@ def format_incident_report(result: Result, *, all_violations: bool = False) -> l
     lines = format_check_result(result, all_violations=all_violations)
     if incident is None:
         return lines
-    lines = [*map(make_printable, incident.summary), "", *lines]
+    summary = [*map(make_printable, incident.summary)]
+    lines = [*abridge([*summary, ""], [" ".join(summary)]), *lines]
     if not incident.sentences:
         return lines
     times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]

@@ -38,8 +38,9 @@ class _ProgressLine:
         started = time.monotonic()
         closed.wait(DELAY_S)
         while not closed.is_set():
-            text = ": ".join(filter(None, (activity, self.position, self.text)))
-            self.replace(f"{text} ({time.monotonic() - started:.0f} s)")
+            with self.lock:
+                text = ": ".join(filter(None, (activity, self.position, self.text)))
+                self.replace(f"{text} ({time.monotonic() - started:.0f} s)")
             closed.wait(PERIOD_S)
 
 

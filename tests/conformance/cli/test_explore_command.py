@@ -24,7 +24,7 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
-    first, judged, dropped, events, never, missed = (line.strip() for line in done.stdout.splitlines())
+    first, scope, judged, dropped, events, never, missed = (line.strip() for line in done.stdout.splitlines())
     assert first.startswith("HOLDS     election-failover  (479 states, ")
     assert judged.startswith("election: 450 local steps checked, 0 rejected; actions never taken: ")
     assert "10 properties checked, 0 not checked" in first
@@ -34,7 +34,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert never == "never under these bounds: conflict, fell back from the fast path"
     assert missed == "probability that a state was missed: at most 6.2e-15"
     short, *others = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
-    assert ("generated" in first, "generated" in short, others) == (True, False, [judged, dropped])
+    assert ("generated" in first, "generated" in short, others) == (True, False, [scope, "-v also prints: 1 refinement check"])
 
 
 @pytest.mark.long

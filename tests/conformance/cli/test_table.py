@@ -5,7 +5,7 @@ import termios
 
 import pytest
 
-from kubeproof.conformance.cli.table import format_table
+from kubeproof.conformance.report.tables import format_table
 from kubeproof.conformance.run.terminal import rewrite_line
 
 pytestmark = pytest.mark.fast

@@ -2,40 +2,32 @@
 
 from __future__ import annotations
 
-import io
-
 import pytest
 
 from kubeproof.conformance.explore import progress
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
 from kubeproof.conformance.explore.progress import format_progress, progress_line
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.progress import open_progress
 from kubeproof.conformance.systems.examples import two_phase_commit
 
 pytestmark = pytest.mark.fast
 
 
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
-
-
 def test_where_nobody_looks_nothing_is_shown() -> None:
-    with progress_line(io.StringIO()) as show:
+    with progress_line() as show:
         assert show is None
 
 
-def test_on_a_terminal_each_level_is_shown_and_the_line_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "EVERY_S", 0.0)
-    terminal = Terminal()
-    with progress_line(terminal) as show:
+def test_on_a_terminal_each_level_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+    lines: list[str] = []
+    monkeypatch.setattr(progress, "show_progress", lines.append)
+    with open_progress("exploring states", lambda _: None), progress_line() as show:
         exploration = Exploration(two_phase_commit.model(3), Limits(), progress=show)
         exploration.run()
-    lines = terminal.getvalue().split("\r\x1b[K")
-    assert len(lines) == 2 + len(exploration.statistics.levels)
-    assert (lines[0], lines[-1]) == ("", "")
-    assert "288 states" in lines[-2]
-    assert "depth 10" in lines[-2]
+    assert len(lines) == len(exploration.statistics.levels)
+    assert "288 states" in lines[-1]
+    assert "depth 10" in lines[-1]
 
 
 def test_the_outlook_is_that_of_a_shrinking_series() -> None:

@@ -1,0 +1,114 @@
+"""What people read: short results by default, everything with -v, and rows that fit the terminal."""
+
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from kubeproof.conformance.report.proofs import format_proof, state_theorem
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.proof import ProofDetails
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.models.end_to_end import EXCEPTIONS
+from tests import commands
+
+pytestmark = pytest.mark.long
+ROOT = Path(__file__).parents[3]
+
+
+def pretend_terminal():
+    sys.stdout.isatty = lambda: True
+
+
+def run(command, columns=None):
+    variables = os.environ | {"COLUMNS": str(columns or 40), "NO_COLOR": "1"}
+    return commands.run(command.split(), ROOT, variables, patches=[pretend_terminal] if columns else [])
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check traces/good-plain.ndjson",
+        "simulate raft --events 500",
+        "explore failover --set fault=pause deletions=0 --jobs 1",
+        "manifests docs/tutorial/api.yaml --event install --jobs 1",
+    ],
+)
+def test_a_result_that_holds_has_at_most_six_lines(command):
+    done = run(command)
+    assert done.returncode == 0
+    assert len(done.stdout.splitlines()) <= 6
+
+
+@pytest.mark.parametrize("columns", [80, 120])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check -v traces/bad-learner-counted-as-voter.ndjson",
+        "failover conformance/cli/examples/cluster.yaml --seeds 0",
+        "failover-time",
+        "schedule --cluster docs/tutorial/cluster.yaml --pod docs/tutorial/database.yaml",
+    ],
+)
+def test_a_terminal_has_the_words_of_a_pipe_in_rows_that_fit(command, columns):
+    shown = run(command, columns).stdout
+    piped = run(command).stdout
+    assert max(map(len, shown.splitlines())) <= columns < max(map(len, piped.splitlines()))
+    assert sorted(re.findall(r"[a-z_-]+", shown)) == sorted(re.findall(r"[a-z_-]+", piped))
+
+
+def test_unchecked_properties_are_counted_and_verbose_has_their_reasons():
+    command = "check docs/tutorial/misplaced-pod.ndjson"
+    unchecked = json.loads(run(f"{command} --json").stdout)["not_judged"]
+    assert run(command).stdout.splitlines()[-1].startswith(f"-v also prints: {len(unchecked)} unchecked properties")
+    text = run(f"{command} -v").stdout
+    assert all(name in text and reason in text for name, reason in unchecked.items())
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check traces/good-plain.ndjson",
+        "explore two-phase-commit",
+        "failover conformance/cli/examples/cluster.yaml",
+        "manifests docs/tutorial/api.yaml",
+        "simulate raft",
+    ],
+)
+def test_a_limit_is_named_with_what_to_do(command):
+    text = run(f"{command} --time-limit 0").stdout
+    assert "time limit of 0 s reached" in text
+    assert "with a higher --time-limit" in text
+
+
+def test_a_failover_names_its_workload_and_fault():
+    assert "(workload replicaset, fault pause, " in run("explore failover --set fault=pause deletions=0 --jobs 1").stdout
+
+
+@pytest.mark.parametrize("options", ["", "--clock-ratio 1.1", "--renew 13 --retry 3", "--component kube-controller-manager"])
+def test_the_advised_lease_is_the_shortest_that_holds(options):
+    [added] = re.findall(r"lease-duration by (\d+) s", run(f"failover-time {options}").stdout)
+    assert [run(f"failover-time {options} --lease {start + int(added)}").returncode for start in (14, 15)] == [1, 0]
+
+
+@pytest.mark.parametrize("name", EXCEPTIONS)
+def test_an_exception_is_no_guarantee_and_no_theorem(name):
+    def make_result(account):
+        return decide(account).make_result(f"end_to_end {name}", "proof", ProofDetails(spec="end_to_end", sentence="It races."))
+
+    confirmed = make_result(Account([name]))
+    assert format_proof(confirmed, explain=False)[0] == f"EXCEPTION end_to_end {name}"
+    assert state_theorem([confirmed]) == ""
+    assert format_proof(make_result(Account([name], gaps=[Gap(GapKind.LIMIT, "late")])), explain=False)[0].startswith("UNKNOWN")
+
+
+def test_the_audit_policy_logs_the_bodies_of_writes_but_not_of_secrets():
+    rules = yaml.safe_load(run("check --audit-policy").stdout)["rules"]
+    assert rules[0]["level"] == "Metadata"
+    assert "secrets" in rules[0]["resources"][0]["resources"]
+    [with_bodies] = [rule for rule in rules if rule["level"] == "RequestResponse"]
+    assert {"create", "update", "patch", "delete"} <= {*with_bodies["verbs"]}
