@@ -11,6 +11,7 @@ from collections.abc import Callable
 import click
 
 from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.table import print_text
 
 
 @click.command(cls=Command, manual="exploring-nodes.md")
@@ -47,7 +48,7 @@ def adapters(names: tuple[str, ...]) -> int:
         except CannotBeInstalled as error:
             has_skipped = True
             state = f"skipped: {error}"
-        click.echo(f"{name:16}  {state}")
+        print_text([f"{name:16}  {state}"])
     return 2 if names and has_skipped else 0
 
 

@@ -6,6 +6,7 @@ tests the checker itself. scenarios/track_record.py does the work; this module s
 
 from __future__ import annotations
 
+import sys
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -18,6 +19,7 @@ from kubeproof.conformance.cli.completion import (
 )
 from kubeproof.conformance.cli.options import add_common_options, cluster_option, jobs_option, print_listing
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.exploration import format_bug
 
 if TYPE_CHECKING:
@@ -64,7 +66,7 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
             if (why := find_skip_reason(scenario)) is None:
                 chosen.append(id_)
             else:
-                click.echo(f"skipped: {id_}: {why}", err=True)
+                print_text([f"skipped: {id_}: {why}"], sys.stderr)
     return report.check_all(
         "bug", chosen, check_bug, partial(format_bug, has_steps=bool(ids)), cluster or make_warm_executor(len(chosen), jobs)
     )

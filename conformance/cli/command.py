@@ -56,7 +56,7 @@ class Command(click.Command):
                 if len(set(values)) > 1:
                     times = "twice" if len(values) == 2 else f"{len(values)} times"
                     # The values are not repeated, since one may have a password.
-                    click.echo(f"Warning: {flag} is given {times}, and only its last value counts", err=True)
+                    print_text([f"Warning: {flag} is given {times}, and only its last value counts"], sys.stderr)
         return super().parse_args(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:

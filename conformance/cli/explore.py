@@ -7,6 +7,7 @@ that exclude each other, and dispatches to one of three modes: the exhaustive se
 
 from __future__ import annotations
 
+import sys
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -34,6 +35,7 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -155,9 +157,9 @@ def explore(
     if group:
         for path in list_shipped(group):
             if release and load(path.stem).find_release() is None:
-                click.echo(f"skipped: {path.stem}: it has no release of Kubernetes", err=True)
+                print_text([f"skipped: {path.stem}: it has no release of Kubernetes"], sys.stderr)
             elif node is None and (why := find_skip_reason(load(path.stem))):
-                click.echo(f"skipped: {path.stem}: {why}", err=True)
+                print_text([f"skipped: {path.stem}: {why}"], sys.stderr)
             else:
                 scenarios = (*scenarios, path.stem)
     if not scenarios and not models:

@@ -91,7 +91,7 @@ def _run() -> int | None:
             message = f"cannot write the results: {error}"
         else:
             message = report_internal_error(error)
-        click.echo(f"kubeproof: {make_printable(message)}", err=True)
+        print_text([f"kubeproof: {make_printable(message)}"], sys.stderr)
         code = INTERNAL_ERROR
     return code
 

@@ -9,6 +9,7 @@ This module has the options; the recorders are in record/.
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 import click
@@ -17,6 +18,7 @@ from kubeproof.conformance.cli.command import Command, Option, point_to_manual
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import make_list_option
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.progress import hide_progress
 
@@ -142,7 +144,7 @@ def record_control_plane(
 
     done = record(kubeconfig, out, seconds, contexts, all_fields=all_fields)
     for gap in done.gaps:
-        click.echo(f"Warning: {make_printable(gap)}", err=True)
+        print_text([f"Warning: {make_printable(gap)}"], sys.stderr)
     click.echo(f"{make_printable(out)}: {done.lines:,} lines from {', '.join(map(make_printable, done.servers))}")
     return 0
 

@@ -13,6 +13,7 @@ from pathlib import Path
 import click
 
 from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.recorders import RECORDERS
 from kubeproof.conformance.report.results import make_printable
 
@@ -42,6 +43,6 @@ def recorder(library: str, folder: Path) -> int:
             path.write_bytes(source)
     except OSError as error:
         raise click.ClickException(make_printable(f"cannot write to {error.filename or folder}: {error.strerror}")) from None
-    click.echo(f"Copied {', '.join(chosen.files)}.")
+    print_text([f"Copied {', '.join(chosen.files)}."])
     click.echo(make_printable(f"Next: {chosen.usage.format(folder=shlex.quote(str(folder)))}."))
     return 0

@@ -19,6 +19,7 @@ from kubeproof.conformance.cli.check import add_check_options, check_paths
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import OneOf, json_option
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 
@@ -73,7 +74,7 @@ def show(run: str, line: int | None, as_json: bool) -> int:
             click.echo(json.dumps({"line": number, **msgspec.to_builtins(event), "sentence": history.sentence(event)}))
         return 0
     for each in format_trace(history):
-        click.echo(make_printable(each))
+        print_text([make_printable(each)])
     return 0
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from msgspec import structs
 
 from kubeproof.conformance.report.hazards import tabulate_hazards
-from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_whole
+from kubeproof.conformance.report.lines import INDENT, abridge, indent, keep_first, keep_whole
 from kubeproof.conformance.report.operators import count_tests, format_operator_result, label_lines
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow, KnownHazard
@@ -28,7 +28,9 @@ def format_component_result(result: Result) -> list[str]:
         effects = tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards)
         examples = [line for hazard in details.hazards for line in _describe_hazard(hazard)]
         lines += abridge(examples, effects, "replay command", len(details.hazards))
-        lines += detail(label_lines("differs", [difference.message for difference in details.differences]), "difference")
+        lines += keep_first(
+            label_lines("differs", [difference.message for difference in details.differences]), 1, "more difference"
+        )
     return [*format_operator_result(result), *indent(lines)]
 
 

@@ -65,7 +65,7 @@ def format_heading(result: Result, remark: str = "") -> list[str]:
 def format_findings(result: Result, *, all_violations: bool = False) -> list[str]:
     """Return each finding with its cause and what to do. By default, only the first of each property is printed."""
     details = result.details
-    lines = [*_format_main_violation(result), *_format_other_violations(result, all_violations=all_violations)]
+    lines = [*_format_main_violation(result)]
     command = get_replay_command(result)
     if isinstance(details, SimulationDetails) and details.run:
         command = f"kubeproof replay {shlex.quote(details.run)}"
@@ -73,7 +73,9 @@ def format_findings(result: Result, *, all_violations: bool = False) -> list[str
         lines.append(keep_whole(f"replay: {command}"))
     if isinstance(details, InteractionDetails) and details.diff:
         lines += details.diff.splitlines()
-    return lines
+    if advice := advise(result):
+        lines.append(advice)
+    return [*lines, *_format_other_violations(result, all_violations=all_violations)]
 
 
 def format_unchecked(result: Result) -> list[str]:
@@ -90,7 +92,7 @@ def format_unchecked(result: Result) -> list[str]:
 
 
 def _format_main_violation(result: Result) -> Iterator[str]:
-    """Yield the message of a result, and the guard, the evidence and the advice of its first violation."""
+    """Yield the message of a result, and the guard and the evidence of its first violation."""
     rejection = result.details if isinstance(result.details, RejectionDetails) else RejectionDetails()
     if outcome := state_outcome(result):
         yield outcome
@@ -103,8 +105,6 @@ def _format_main_violation(result: Result) -> Iterator[str]:
             yield f"{_format_place(item, result)}{make_printable(item.what)}"
         elif rejection.event is not UNSET:  # The message names this event, but not its line.
             yield f"{_format_place(item, result)}event {rejection.event}"
-    if advice := advise(result):
-        yield advice
 
 
 def _format_other_violations(result: Result, *, all_violations: bool) -> Iterator[str]:

@@ -69,4 +69,5 @@ def test_links_are_named_unless_they_lead_to_what_was_checked(tmp_path: Path) ->
 
 def test_many_files_are_counted(tmp_path: Path) -> None:
     result = checked(tmp_path, {"pods.json": WATCH} | {f"{number:02}.txt": "text\n" for number in range(13)})
-    assert format_result(result)[-1].endswith("08.txt, 09.txt, and 3 more (--json lists all)")
+    assert format_result(result)[-1].endswith("10.txt, 11.txt, 12.txt")
+    assert format_result(result)[-1].omitted == {"unrecognised file": 13}

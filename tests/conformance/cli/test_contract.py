@@ -155,8 +155,7 @@ def test_control_characters_of_the_input_do_not_reach_the_terminal(capsys: pytes
 
 def test_the_event_that_is_wrong_has_a_line() -> None:
     """Events are counted from the first one, lines from the header."""
-    *_, event, unchecked = [line.strip() for line in run("check", BAD).stdout.splitlines()]
-    assert (event, unchecked.partition(":")[0]) == ("line 77: event 76", "not checked")
+    assert "line 77: event 76" in [line.strip() for line in run("check", BAD).stdout.splitlines()]
 
 
 def test_an_output_folder_that_cannot_be_made_is_invalid(tmp_path: Path) -> None:
@@ -182,13 +181,13 @@ def test_bugs_result() -> None:
 
 
 @pytest.mark.long
-def test_bugs_are_listed_and_shown_as_a_table() -> None:
+def test_bugs_are_listed_and_each_gets_a_line() -> None:
     listed = run("bugs", "--list").stdout.splitlines()
     assert any(
         line.split() == ["raft-vote-granted-twice", "section", "5.2", "vote_granted_twice", "election_safety"] for line in listed
     )
-    head, row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
-    assert head.split() == ["bug", "reference", "property", "steps", "states", "seconds"]
+    row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
+    assert row.endswith("found when injected (election_safety), and nothing without it")
     assert row.startswith("HOLDS     raft-vote-granted-twice  ")
     assert rest[0].split()[:3] == ["with", "the", "bug:"]
 

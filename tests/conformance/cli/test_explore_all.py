@@ -21,7 +21,7 @@ def explore_all(folder, *options):
 
 
 def printed_rows(output):
-    return [line.split() for line in output.partition("\n\n")[0].splitlines()]
+    return [line.split() for line in output.partition("\n\n")[0].splitlines()[1:]]
 
 
 def documented_rows():

@@ -73,13 +73,15 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     (tmp_path / "pause.yaml").write_text("system: failover\nexpected: holds\noptions: {workload: replicaset, fault: pause}\n")
     (tmp_path / "kubeproof.toml").write_text('check = ["*.ndjson"]\nexplore = ["pause.yaml"]\n')
     done = kubeproof(tmp_path, "verify")
-    traces, explorations, failure, total = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
+    traces, explorations, failure, total, rest = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
     assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
     assert "  not checked: " in traces
     assert explorations.startswith("HOLDS     explorations  (1 of 1 hold, ")
     assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
     assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")
-    assert (done.returncode, total) == (1, "3 parts, 2 hold; --verbose prints each in full")
+    assert (done.returncode, total) == (1, "3 parts, 2 hold")
+    assert rest.startswith("-v also prints: ")
+    assert rest.endswith("2 passed parts")
     assert "HOLDS     good-plain.ndjson" in kubeproof(tmp_path, "verify", "--verbose").stdout
 
 
