@@ -46,7 +46,7 @@ class _Status(Struct):
 
 class _Hash(Struct):
     header: _Header
-    hash: int = 0
+    hash: int | None = None
     compact_revision: int = 0
     hash_revision: int = 0
 
@@ -116,6 +116,8 @@ def _read_observations(path: str, text: str) -> Iterator[_Observation]:
             point = f"applied index {response.applied}"
             value = f"revision {header.revision}"
             sample = 0
+        elif response.hash is None:
+            raise InvalidInput(path, line, "HashKV.hash: expected a number, got none")
         else:
             # Older servers do not say which revision they have hashed, and each call of etcdctl may have another --rev.
             hashed[member] += 1

@@ -43,12 +43,12 @@ class Entry(NamedTuple):
 
 # ---- Jepsen's own log: process, type, function and value, separated by tabs
 
-_ENTRY_START = re.compile(r"jepsen\.util\W+\d+\s+:")
-_LOGGED = re.compile(r"jepsen\.util\W+(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
+_ENTRY_START = re.compile(r"(?:jepsen\.util\W+\d+\s+:|^\d+\s+:(?:invoke|ok|fail|info)\b)")
+_LOGGED = re.compile(r"(?:jepsen\.util\W+|^)(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
 
 
 def read_log_entries(path: str, text: str) -> Iterator[Entry]:
-    """Yield the entries in Jepsen's text log. Other lines are skipped."""
+    """Yield the entries in Jepsen's text log, or in history.txt, which has them without a prefix. Other lines are skipped."""
     for number, line in enumerate(text.split("\n"), 1):
         found = _LOGGED.search(line)
         if found is None:
@@ -106,6 +106,8 @@ def _convert_entry(path: str, line: int, value: Map) -> Entry | None:
     ):
         if not is_valid:
             raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(format_edn(got))}")
+    if type_ == "ok" and function in READS and Keyword("value") not in value:
+        type_ = Keyword("info")  # What it has read is unknown, which is not the same as nil.
     if Keyword("key") in value:
         result = (value[Keyword("key")], result)
     return Entry(line, process, type_, function, result)

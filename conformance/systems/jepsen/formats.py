@@ -70,7 +70,7 @@ def _read_json(path: str, text: str) -> Iterator[Entry]:
 
 
 def _is_logged(line: bytes) -> bool:
-    return b"jepsen.util" in line and b":invoke" in line
+    return b":invoke" in line and (b"jepsen.util" in line or bool(re.match(rb"\d+\s+:invoke\s+:", line)))
 
 
 def _is_edn(line: bytes) -> bool:

@@ -66,6 +66,7 @@ def read_etcdctl_output(path: str, blocks: Iterator[bytes]) -> Recording:
     watched: list[Response] = []
     returned_pairs: list[Response] = []
     lines: dict[int, int] = {}
+    lacking = dict(LACKING)
     for number, line in _decode_lines(path, blocks):
         line = line.result or line
         if line.endpoint:
@@ -74,6 +75,8 @@ def read_etcdctl_output(path: str, blocks: Iterator[bytes]) -> Recording:
         events = [_convert_event(path, number, event) for event in line.watch_events or line.events]
         kvs = (*line.kvs, line.prev_kv, *line.prev_kvs, *(event.prev_kv for event in line.watch_events or line.events))
         pairs = Response([_convert_event(path, number, _Event(kv)) for kv in kvs if kv], revision=revision)
+        if any(event.type in (0, "PUT") and not event.kv.create_revision for event in line.watch_events or line.events):
+            lacking["watch_is_create"] = "no create_revision in some events"
         if events:
             watched.append(Response(events, revision=revision))
         elif line.header is not None and not line.created:
@@ -86,7 +89,7 @@ def read_etcdctl_output(path: str, blocks: Iterator[bytes]) -> Recording:
     _restore_values(returned_pairs, watched)
     states = build_timeline((), collect_watch_evidence(watches), watches)
     return Recording(
-        operations, [], watches, states, False, lambda item: (path, lines[id(item)]), start, shown=returned_pairs, lacking=LACKING
+        operations, [], watches, states, False, lambda item: (path, lines[id(item)]), start, shown=returned_pairs, lacking=lacking
     )
 
 
@@ -112,10 +115,14 @@ def _restore_values(returned_pairs: list[Response], watched: list[Response]) -> 
 def _convert_event(path: str, line: int, event: _Event) -> Event:
     kv = event.kv
     changed = _parse_integer(path, line, kv.mod_revision)
+    if not changed:  # Protobuf omits a zero, but no revision is one.
+        raise InvalidInput(path, line, "mod_revision: expected a revision, got none")
     created = _parse_integer(path, line, kv.create_revision)
     is_deletion = event.type in (1, "DELETE")
     key = _decode_base64(path, line, kv.key)
     value = Value(_decode_base64(path, line, kv.value))
+    if not is_deletion and not (created and kv.version):
+        return Event(PUT, key, value, changed, changed == created)  # It has no further fields to compare.
     pair = Pair(key, NO_VALUE, changed, _parse_integer(path, line, kv.version), created, _parse_integer(path, line, kv.lease))
     return FullEvent(DELETE if is_deletion else PUT, key, value, changed, not is_deletion and changed == created, pair=pair)
 

@@ -15,7 +15,12 @@ from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.systems.etcd.histories.judge import check_guarantees
-from kubeproof.conformance.systems.etcd.histories.report import find_client_files, has_log, has_unique_revisions
+from kubeproof.conformance.systems.etcd.histories.report import (
+    find_absent_fields,
+    find_client_files,
+    has_log,
+    has_unique_revisions,
+)
 from kubeproof.conformance.systems.etcd.histories.subjects import Coverage
 
 LEAST_BYTES = 1 << 24
@@ -41,6 +46,10 @@ def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) ->
     unique = has_unique_revisions(folder, limits)
     found = examine(operations, stale_reads, watches, length, limits, unique)
     if found is None:
+        return None
+    # The compiled code reads an absent field as 0, which it then doubts.
+    has_doubts = not found.is_linearizable or found.low or found.doubts.reads[0]
+    if has_doubts and any(find_absent_fields(folder, limits)):
         return None
     counts = found.counts
     coverage = Coverage(

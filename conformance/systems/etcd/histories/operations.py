@@ -50,7 +50,9 @@ NO_VALUE = Value()
 
 
 NO_VERSION = -1
-"""The version of the pairs that a store without versions, such as kine, has returned."""
+"""The version of the pairs that a store without versions, such as kine, has returned, or that an old report has."""
+NO_COUNT = -1
+"""The count of a read that was not recorded."""
 
 
 class Pair(Struct, frozen=True, gc=False, rename="pascal"):

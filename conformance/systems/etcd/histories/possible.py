@@ -100,6 +100,8 @@ class PossibleStore:
     def __init__(self, unknown: Sequence[Operation]) -> None:
         self.revision = 1
         self.pairs: defaultdict[str, Possible] = defaultdict(lambda: {None})
+        self._certain: dict[str, Pair | None] = {}
+        """The pair of each key before the latest revisions at which it only may have changed."""
         self._calls = sorted(op.call for op in unknown)
         self._effects: defaultdict[str, list[_Effect]] = defaultdict(list)
         for operation in unknown:
@@ -120,6 +122,8 @@ class PossibleStore:
         self.revision = revision
         for key, effects in self._effects.items():
             before = self.pairs[key]
+            if len({pair and pair.mod_revision for pair in before}) == 1:
+                self._certain[key] = min(before, key=lambda pair: pair.version if pair else 0)
             versions = {pair and (pair.version, pair.created): pair for pair in before}  # the next pair depends on no more
             before |= {
                 make_next_pair(pair, key, value, revision, lease)
@@ -205,11 +209,14 @@ class PossibleStore:
         return [key for key in self.pairs if start <= key and (key < end or end == ALL)] if end else [start]
 
     def keep(self, operation: Operation, key: str, is_right: Callable[[Pair | None], bool], wrong: Reason) -> None:
-        """Drop the pairs that a response excludes. If none is left, raise Conflict with the reason for the latest."""
+        """Drop the pairs that a response excludes. If none is left, raise Conflict with the reason for the last known one."""
         pairs = self.pairs[key]
         kept = {pair for pair in pairs if is_right(pair)}
         if not kept:
             latest = max(pairs, key=lambda pair: 0 if pair is None else pair.mod_revision)
+            # A later pair is a mere possibility: its revision may have changed another key.
+            if key in self._certain and self._certain[key] in pairs:
+                latest = self._certain[key]
             raise Conflict(wrong(latest), operation, revision=latest.mod_revision if latest else 0)
         self.pairs[key] = kept
 

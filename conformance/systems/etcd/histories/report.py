@@ -15,15 +15,16 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property, lru_cache
 from itertools import chain, islice, pairwise
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
 from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error, is_regular_file, read_text
+from kubeproof.conformance.run.ndjson import explain_validation_error, is_regular_file, read_chunks, read_text
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
-from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, PUT, Operation, Request
+from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, NO_COUNT, NO_VERSION, PUT, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.timeline import replay_log
 from kubeproof.conformance.systems.etcd.histories.wal import read_committed_requests
@@ -76,6 +77,9 @@ def read_report(folder: Path, limits: Limits) -> Recording:
                 raise InvalidInput(
                     *locations(response), f"Events.Type: expected {PUT} or {DELETE}, got {shortened(event.type)!r}"
                 )
+    absent = find_absent_fields(folder, limits)
+    _require_revisions(operations, watches, locations)
+    _mark_unknown([*operations, *stale_reads], watches, absent)
     return Recording(
         _select_checkable(operations, locations),
         _select_checkable(stale_reads, locations),
@@ -83,7 +87,61 @@ def read_report(folder: Path, limits: Limits) -> Recording:
         None if log is None else replay_log(log),
         has_unique_revisions(folder, limits),
         locations,
+        lacking={"watch_is_create": "no IsCreate in the events of this report"} if absent.is_create else {},
     )
+
+
+class AbsentFields(NamedTuple):
+    """The fields that the recorder of a report did not know.
+
+    Reports have IsCreate since February 2024, and Version since January 2025. Later ones omit a field that is 0 or false
+    (`omitempty`). So a field is unknown only if it occurs nowhere.
+    """
+
+    version: bool
+    counted: bool
+    previous_version: bool
+    is_create: bool
+
+
+def find_absent_fields(folder: Path, limits: Limits) -> AbsentFields:
+    """Return the fields that a report lacks, although it has objects that would have them."""
+    reads = [*find_client_files(folder, "operations.json"), *find_client_files(folder, "serializable.json")]
+    watches = find_client_files(folder, "watch.json")
+
+    def lacks(paths: Sequence[Path], name: bytes, sibling: bytes) -> bool:
+        return not _has_text(paths, name, limits) and _has_text(paths, sibling, limits)
+
+    return AbsentFields(
+        version=lacks(reads, b'"Version"', b'"ModRevision"'),
+        counted=lacks(reads, b'"Count"', b'"ModRevision"'),
+        previous_version=lacks(watches, b'"Version"', b'"ModRevision"'),
+        is_create=lacks(watches, b'"IsCreate"', b'"Events"'),
+    )
+
+
+def _has_text(paths: Sequence[Path], text: bytes, limits: Limits) -> bool:
+    for path in paths:
+        rest = b""
+        for chunk in read_chunks(str(path), limits):
+            if text in rest + chunk:
+                return True
+            rest = chunk[-len(text) :]
+    return False
+
+
+def _mark_unknown(operations: Sequence[Operation], watches: Sequence[Watch], absent: AbsentFields) -> None:
+    """Replace the zeros that stand for absent fields."""
+    if absent.version or absent.counted:
+        for _, result in chain.from_iterable(operation.iter_reads() for operation in operations):
+            if absent.version and result.pairs:
+                result.pairs = [replace(pair, version=NO_VERSION) for pair in result.pairs]
+            if absent.counted:
+                result.count = NO_COUNT
+    if absent.previous_version:
+        for _, event in chain.from_iterable(map(iter_events, watches)):
+            if event.prev_value:
+                event.prev_value.version = NO_VERSION
 
 
 def has_log(folder: Path) -> bool:
@@ -106,6 +164,16 @@ def has_unique_revisions(folder: Path, limits: Limits) -> bool:
     return is_regular_file(traffic) and any(
         entry.expect_unique_revision for entry in read_objects(str(traffic), _Traffic, limits)
     )
+
+
+def _require_revisions(operations: Sequence[Operation], watches: Sequence[Watch], locations: _Locations) -> None:
+    """Raise InvalidInput if no returned pair, or no event, has a revision. All recorders write these."""
+    of_pairs = ((op, pair.mod_revision) for op in operations for _, result in op.iter_reads() for pair in result.pairs or ())
+    of_events = ((response, event.revision) for watch in watches for response, event in iter_events(watch))
+    for name, revisions in (("KVs.ModRevision", of_pairs), ("Events.Revision", of_events)):
+        first = next(revisions, None)
+        if first is not None and not any(revision for _, revision in chain([first], revisions)):
+            raise InvalidInput(*locations(first[0]), f"{name}: expected a revision, got none")
 
 
 def _select_checkable(operations: list[Operation], locations: _Locations) -> list[Operation]:

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Sequence
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
     DELETE,
+    NO_COUNT,
     NO_VALUE,
     NO_VERSION,
     OTHERS,
@@ -195,7 +196,7 @@ def make_next_pair(before: Pair | None, key: str, value: Value | None, revision:
 
 def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
     """Compare the response to a read with the pairs in its range. Raises WrongResponse."""
-    if result.count != len(pairs):
+    if result.count not in (len(pairs), NO_COUNT):
         raise WrongResponse(f"{result.count} keys are counted, but {_join_keys(pairs) or 'none'} existed")
     if wanted.arranged is not None:
         pairs = wanted.arranged(pairs)

@@ -121,3 +121,10 @@ def test_what_no_recorder_writes(tmp_path: Path, text: str, message: str) -> Non
     result = checked(tmp_path, text)
     assert result.verdict == "invalid"
     assert message in result.message
+
+
+@pytest.mark.parametrize(("value", "verdict"), [(1, "holds"), (2, "violated")])
+def test_history_txt(tmp_path: Path, value: int, verdict: str) -> None:
+    entries = ["0 :invoke :write 1", ":nemesis :info :start nil", "0 :ok :write 1", "1 :invoke :read nil", f"1 :ok :read {value}"]
+    (tmp_path / "history.txt").write_text("\n".join(entries).replace(" ", "\t"))
+    assert check_file(str(tmp_path / "history.txt"), None, Limits()).verdict == verdict

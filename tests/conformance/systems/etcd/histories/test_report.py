@@ -236,3 +236,26 @@ def test_the_order_of_requests_from_the_log(tmp_path: Path) -> None:
     lost = txn(20, 0, put(B)) | {"Output": {"Error": "timeout"}}
     result = judged(tmp_path, [txn(10, 2, put(A)), lost, txn(30, 4, put(A))], watch)
     assert (result.property, result.details["properties"]["watch_reliable"]) == ("watch_reliable", "violated")  # type: ignore[index]
+
+
+def without(name: str, value: Any) -> Any:
+    return json.loads(json.dumps(value), object_hook=lambda fields: {key: fields[key] for key in fields if key != name})
+
+
+@pytest.mark.parametrize("name", ["Version", "Count", "IsCreate"])
+def test_a_field_that_a_report_never_has_is_unknown(tmp_path: Path, name: str) -> None:
+    result = judged(tmp_path, without(name, OPERATIONS), without(name, WATCH))
+    assert result.verdict == "holds"
+    assert ("watch_is_create" in result.details["not_judged"]) == (name == "IsCreate")
+    stale = judged(tmp_path, without(name, [*OPERATIONS, read(80, 5, [B3])]), without(name, WATCH))
+    assert stale.details["properties"]["linearizable"] == "violated"
+
+
+def test_a_report_without_revisions_is_invalid(tmp_path: Path) -> None:
+    assert "KVs.ModRevision: expected" in judged(tmp_path, without("ModRevision", OPERATIONS), WATCH).message
+
+
+def test_a_change_that_only_may_have_happened_is_not_cited(tmp_path: Path) -> None:
+    lost = [txn(20, 0, put(pair)) | {"Output": {"Error": "timeout"}} for pair in (A, B)]
+    operations = [txn(10, 2, put(A)), *lost, read(30, 3, [A2 | {"Version": 7}, B3])]
+    assert "the last change of a was at revision 2" in judged(tmp_path, operations, {"Request": {"Key": ""}}).message
