@@ -14,7 +14,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
-from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, errors, faults, leases, terms
+from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, errors, faults, leases, starts, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components import raf
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import check_lease, collect_beliefs
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import find_clusters, name_entries
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import LOSES_EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import LOSES_EVENTS, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
     ELECTION_SAFETY,
     MONOTONE_TERM,
@@ -31,7 +31,12 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes i
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import doubt_elections
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced import NO_TIMES, doubt_unplaced, list_concerned
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced import (
+    NO_TIMES,
+    OTHER_LIBRARIES,
+    doubt_unplaced,
+    list_concerned,
+)
 
 NEEDS = {
     ELECTION_SAFETY: "no elections in the logs of two members",
@@ -58,7 +63,8 @@ def add_ordinary_logs(
     outcomes = Outcomes()
     needs = dict[str, str]()
     if components.unplaced and not logs and not found.events:
-        needs = dict.fromkeys(list_concerned(components.unplaced), f"the lines have no times: {NO_TIMES}")
+        why = OTHER_LIBRARIES if Kind.OTHER_RAFT in components.unplaced else f"the lines have no times: {NO_TIMES}"
+        needs = dict.fromkeys(list_concerned(components.unplaced), why)
     doubt_unplaced(components.unplaced, outcomes)
     doubt_elections(logs, outcomes)
 
@@ -78,7 +84,8 @@ def add_ordinary_logs(
         timeline.add(names[entry], make_mark(entry, Weight.WRONG, violation.message, subject=titles.get(names[entry], "")))
     for entry, what in outcomes.suspects:
         timeline.add(names[entry], make_mark(entry, Weight.DOUBT, what, subject="the election of Raft's leader"))
-    errors.draw_errors(all_logs, names, timeline)
+    of_starts = starts.draw_start_errors(all_logs, names, timeline)
+    errors.draw_errors(all_logs, names, of_starts, timeline)
 
     # Leader election, from the logs of the candidates for each Lease.
     by_lease = collect_beliefs(logs)
@@ -89,7 +96,7 @@ def add_ordinary_logs(
         audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in account.checked else None
         check_lease(beliefs, outcomes, audited_span)
         leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
-    campaigns.draw_lease_errors(logs, by_lease, timeline)
+    campaigns.draw_lease_errors(logs, by_lease, of_starts, timeline)
     if not needs and not found.events and not outcomes.checked:
         kinds = {entry.kind for log in logs for entry in log.entries}
         needs = dict.fromkeys(list_concerned(kinds), NO_LEADERS)

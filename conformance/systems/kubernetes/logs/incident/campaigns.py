@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
+from kubeproof.conformance.systems.kubernetes.logs.incident.starts import START_S
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span, shorten_lease_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
@@ -22,22 +23,66 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft impor
 
 PAUSE_S = 600.0
 """Attempts with a longer pause between them belong to two outages."""
+REPEAT_S = 60.0
+"""Elections with a longer pause between them are unrelated."""
 
 
 def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
-    """Draw each member's repeatedly failing campaigns. A single failure is only a split vote, or the end of a log."""
+    """Draw each member's repeated campaigns, except those with which it starts."""
     won = {witness.term for witness in find_leader_witnesses(cluster)}
     for member, processes in cluster.members.items():
         name = cluster.name_member(member)
         entries = [entry for process in processes for entry in process.entries]
         highest = max(entry.term or 0 for entry in entries)
+        starts = _find_starts(entries)
+        brief: list[Entry] = []
         for lines, end in _find_campaigns(entries, won):
+            # The first member of a cluster campaigns until a quorum has started.
+            if end is not None and lines[0] in starts and end.time - starts[lines[0]].time <= START_S:
+                continue
             *earlier, last = split_runs(lines, PAUSE_S)
             for run in earlier:
                 _draw_run(name, run, None, timeline, is_overtaken=False)
             own_terms = [entry.term for entry in last if entry.term]
-            _draw_run(name, last, end, timeline, is_overtaken=max(own_terms, default=highest) < highest)
+            is_outage = _draw_run(name, last, end, timeline, is_overtaken=max(own_terms, default=highest) < highest)
+            # terms.py draws a campaign that wins.
+            has_won = end is not None and (end.kind is Kind.WINS or end.other == "leader")
+            if not is_outage and (not has_won or _count_campaigns(last) > 1):
+                brief += last
+        _draw_repeats(name, brief, timeline)
         _draw_jumps(name, entries, won, timeline)
+
+
+def _find_starts(entries: Iterable[Entry]) -> dict[Entry, Entry]:
+    """Return the start of each process that campaigns before it has known a leader, by the first line of that campaign."""
+    starts = {}
+    start = None
+    for entry in entries:
+        if entry.kind is Kind.START:
+            start = entry
+        elif entry.kind is Kind.KNOWS:
+            start = None
+        elif start is not None and _is_campaign(entry):
+            starts[entry] = start
+            start = None
+    return starts
+
+
+def _is_campaign(entry: Entry) -> bool:
+    return entry.kind is Kind.CAMPAIGNS or (entry.kind in (Kind.ROLE, Kind.ENTERS) and entry.other.endswith("candidate"))
+
+
+def _draw_repeats(name: str, lines: Sequence[Entry], timeline: Timeline) -> None:
+    """Mark campaigns that follow each other closely, although none is an outage. A stable cluster has no elections."""
+    for run in split_runs(lines, REPEAT_S):
+        if (count := _count_campaigns(run)) > 1:
+            what = f"{name} campaigns {count:,} times in {format_time_span(run[-1].time - run[0].time)}"
+            timeline.add(name, make_mark(run[0], Weight.FAULT, what))
+
+
+def _count_campaigns(lines: Sequence[Entry]) -> int:
+    # A campaign has several lines, each at most once, and an excerpt may have only some of them.
+    return max(Counter((entry.kind, entry.other) for entry in lines).values())
 
 
 def _draw_jumps(name: str, entries: Iterable[Entry], won: Collection[int], timeline: Timeline) -> None:
@@ -56,7 +101,7 @@ def _find_campaigns(entries: Iterable[Entry], won: Collection[int]) -> Iterator[
     """Yield the lines of successive campaigns, and the one from which on the member has a leader."""
     lines: list[Entry] = []
     for entry in entries:
-        if entry.kind is Kind.CAMPAIGNS or (entry.kind in (Kind.ROLE, Kind.ENTERS) and entry.other.endswith("candidate")):
+        if _is_campaign(entry):
             lines.append(entry)
         elif lines and _has_leader(entry, lines[0], won):
             yield lines, entry
@@ -75,14 +120,13 @@ def _has_leader(entry: Entry, first: Entry, won: Collection[int]) -> bool:
     return entry.kind in (Kind.KNOWS, Kind.WINS, Kind.ENTERS)
 
 
-def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Timeline, *, is_overtaken: bool) -> None:
-    """Draw one run of campaigns, unless it is a normal election. One that `is_overtaken` by a later term has failed."""
-    # A campaign has several lines, each at most once, and an excerpt may have only some of them.
-    count = max(Counter((entry.kind, entry.other) for entry in run).values())
+def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Timeline, *, is_overtaken: bool) -> bool:
+    """Draw a run of campaigns if it is an outage, and return whether it is. One `is_overtaken` by a later term has failed."""
+    count = _count_campaigns(run)
     has_failed = is_overtaken or any(entry.hint == FAILED for entry in run)
     notable_count = 3 if end else 2
     if count < notable_count and not (has_failed and end is None):
-        return
+        return False
     first = run[0]
     last = end if end is not None and end.time - run[-1].time < PAUSE_S else run[-1]
     duration = format_time_span(last.time - first.time)
@@ -90,9 +134,12 @@ def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Time
     outcome = "is without a leader until the last one ends" if last is end else "is still without a leader: no election succeeds"
     timeline.add(name, make_mark(first, Weight.LEADER, f"{name} {times} and {outcome}", Severity.OUTAGE))
     timeline.add(name, Band(first.time, last.time, "gap", f"campaigns for {duration}", (first.log.path, first.line)))
+    return True
 
 
-def draw_lease_errors(logs: Iterable[Log], beliefs: Mapping[str, Sequence[Belief]], timeline: Timeline) -> None:
+def draw_lease_errors(
+    logs: Iterable[Log], beliefs: Mapping[str, Sequence[Belief]], drawn: Collection[Entry], timeline: Timeline
+) -> None:
     """Draw the failed requests for Leases, separately for the periods in which the process does and does not hold the Lease."""
     for log in logs:
         errors: dict[tuple[str, int, bool], list[Entry]] = defaultdict(list)
@@ -103,7 +150,7 @@ def draw_lease_errors(logs: Iterable[Log], beliefs: Mapping[str, Sequence[Belief
                 latest[entry.other] = entry
             if entry.kind in (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.FAILS, Kind.LEASE_ERROR):
                 lease = entry.other or lease  # Up to 1.34, the error of an update does not name the Lease.
-            if entry.kind is Kind.LEASE_ERROR:
+            if entry.kind is Kind.LEASE_ERROR and entry not in drawn:
                 since = latest.get(lease)
                 errors[lease, since.line if since else 0, _is_held(since)].append(entry)
         for (lease, _, is_held), group in errors.items():

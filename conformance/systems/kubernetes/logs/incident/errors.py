@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
@@ -22,12 +22,13 @@ PAUSE_S = 600.0
 _LEASE = re.compile(r'(?:/leases/|leases\.coordination\.k8s\.io ")([\w.-]{1,253})')
 
 
-def draw_errors(logs: Iterable[Log], names: Mapping[Entry, str], timeline: Timeline) -> None:
+def draw_errors(logs: Iterable[Log], names: Mapping[Entry, str], drawn: Collection[Entry], timeline: Timeline) -> None:
     """Add the errors that belong to no other mark."""
     for log in logs:
         by_meaning: dict[tuple[str, str], list[Entry]] = defaultdict(list)
         for entry in log.errors:
-            by_meaning[names[entry], entry.hint].append(entry)
+            if entry not in drawn:
+                by_meaning[names[entry], entry.hint].append(entry)
         for entry in log.entries:
             if entry.kind is Kind.PEERS and (known := classify_error(entry.error)):
                 by_meaning[names[entry], known.meaning].append(entry)

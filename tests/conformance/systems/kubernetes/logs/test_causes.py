@@ -16,6 +16,7 @@ from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolati
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import MAX_QUOTED
 from tests.conformance.systems.kubernetes.logs.test_components import (
     ACQUIRES,
@@ -252,3 +253,39 @@ def test_an_unconfirmed_write_opens_the_report(tmp_path):
     result.details.unconfirmed = [PropertyViolation("rule", "a pod too many", [Evidence(result.subject, 2, "a gap")])]
     what, subject = format_incident_report(result)[:2]
     assert (what, subject) == ("At 23:59:32 UTC, a pod too many (not proven).", "This affects Deployment shop/web.")
+
+
+ATTEMPTS = f"attempting to acquire leader lease {LOCK}..."
+DENIED = f"{RETRIEVING}: {FORBIDDEN}"
+SYNCED = "Caches are synced for nodes"
+STARTS = {
+    "acquires": ([(1, ATTEMPTS), (2, DENIED), (4, DENIED), (6, DENIED), (8, ACQUIRES)], False),
+    "syncs": ([(2, FORBIDDEN), (3, REFUSED), (5, SYNCED)], False),
+    "never succeeds": ([(1, ATTEMPTS), (2, DENIED)], True),
+    "slow": ([(1, ATTEMPTS), (2, DENIED), (50, DENIED), (90, ACQUIRES)], True),
+    "standby": ([(1, ATTEMPTS), (500, DENIED), (505, ACQUIRES), (506, SYNCED)], True),
+    "errors persist": ([(2, FORBIDDEN), (5, SYNCED), (30, FORBIDDEN)], True),
+    "errors return": ([(2, FORBIDDEN), (5, SYNCED), (300, FORBIDDEN)], True),
+    "restart": ([(1, SYNCED), (2, FORBIDDEN), (3, "Requested to terminate"), (9, SYNCED)], True),
+    "full disk": ([(2, "no space left on device"), (5, SYNCED)], True),
+}
+
+
+@pytest.mark.parametrize(("lines", "is_incident"), STARTS.values(), ids=STARTS)
+def test_only_a_start_that_soon_succeeds_is_no_incident(tmp_path, lines, is_incident):
+    assert bool(find_main_events(saved(tmp_path, {"a": lines}, klog).details.incident)) == is_incident
+
+
+@pytest.mark.parametrize("between", [[], [(3, "raft.node: a elected leader b at term 4")]])
+def test_repeated_elections_are_an_incident(tmp_path, between):
+    campaign = "a is starting a new election at term 4"
+    lines = [(2, campaign), *between, (6, campaign), (7, "raft.node: a elected leader b at term 4")]
+    [mark] = find_main_events(saved(tmp_path, {"a": lines}).details.incident)
+    assert mark.what == "a campaigns 2 times in 4.0 s"
+
+
+@pytest.mark.parametrize(("second", "is_incident"), [(8, False), (200, True)])
+def test_the_first_member_may_campaign_until_the_others_start(tmp_path, second, is_incident):
+    campaigns = [(term, f"a became candidate at term {term}") for term in (2, 3, 4)]
+    result = saved(tmp_path, {"a": [*start(0, "a", 1), *campaigns, *wins(second, "a", 5)]})
+    assert bool(find_main_events(result.details.incident)) == is_incident

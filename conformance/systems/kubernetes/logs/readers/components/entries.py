@@ -27,6 +27,8 @@ class Log:
     entries: list[Entry] = field(default_factory=list)
     errors: list[Entry] = field(default_factory=list)
     """Errors and failed heartbeats. They only explain, so they are kept apart from the entries that the checks read."""
+    successes: list[Entry] = field(default_factory=list)
+    """The lines that end a successful start. They only explain, too."""
     bursts: dict[tuple[str, str], Entry] = field(default_factory=dict)
     zones: list[Time] = field(default_factory=list)
     """Some times with a zone, also of lines that are no entries."""

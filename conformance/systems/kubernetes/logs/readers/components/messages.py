@@ -48,6 +48,7 @@ class Kind(Enum):
     FAILS = auto()
     LEASE_ERROR = auto()  # perhaps other: a Lease
     WORKS = auto()  # only the holder of a Lease does this
+    READY = auto()  # a process has started successfully
     EXITS = auto()
     STOPS = auto()
     HINT = auto()  # perhaps other: a duration
@@ -55,6 +56,7 @@ class Kind(Enum):
     ERROR = auto()  # any other message with an error of errors.py
     SOME_LEASE = auto()  # a message about the holder of a Lease, but cut off, or without the field that names the Lease
     SOME_TERM = auto()  # the same for the leader of a term
+    OTHER_RAFT = auto()  # an election in a library whose logs are not read
     HEADING = auto()  # other: the file or the container whose lines follow
 
 
@@ -249,7 +251,14 @@ PATTERNS = (
     _pattern(
         Kind.SOME_LEASE, "leaderelection.go:", r'leaderelection\.go:\d{1,5}\] "?(?i:successfully|failed to)(?: \w{0,8})? ?$'
     ),
-    _pattern(Kind.SOME_TERM, " became ", " became leader at term"),
+    _pattern(Kind.OTHER_RAFT, "became leader at", f"became leader at term{_GAP}raft_id"),  # raft-rs, as in TiKV
+    _pattern(Kind.OTHER_RAFT, "Completed transition to Leader"),  # KRaft
+    _pattern(Kind.OTHER_RAFT, "become leader of group"),  # JRaft and braft
+    _pattern(Kind.SOME_TERM, "became leader at", "became leader at term"),
+    # These two controllers sync again whenever the API gets a new resource.
+    _pattern(Kind.READY, "Caches are synced", "Caches are synced(?!.{1,32}(?:garbage collector|resource quota))"),
+    _pattern(Kind.READY, "uccessfully ", "Successfully registered node"),
+    _pattern(Kind.READY, "ready to serve client requests"),
     _pattern(Kind.SOME_TERM, "raft.node: ", r"raft\.node: \w{1,16} (?:elected|changed) leader"),
     *map(_match_error, KNOWN_ERRORS),
 )

@@ -40,7 +40,7 @@ _ERRORS = (Kind.ERROR, Kind.HEARTBEAT)
 _WITH_ERROR = (Kind.LEASE_ERROR, Kind.FAILS, Kind.HEARTBEAT, Kind.UNREACHABLE, Kind.PEERS)
 _REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT, *_ERRORS)
 _FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED)
-_UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM)
+_UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM, Kind.OTHER_RAFT)
 _SIGNS = (b"leaderelection.go", b" at term ")
 """Ordinary lines about leaders have these words, and audit events hardly ever."""
 _LOGGER = re.compile(r"(?<![\w.])([\w.]{0,64}raft): ")
@@ -131,9 +131,9 @@ class ComponentLogs:
 
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message
-        if found and found.pattern.kind is Kind.ERROR and time is None:
-            return  # Any text may quote an error.
-        if found:
+        if found and found.pattern.kind in (Kind.ERROR, Kind.READY) and time is None:
+            return  # Any text may quote these.
+        if found and found.pattern.kind is not Kind.READY:
             self.paths.add(path)
         if found and (time is None or found.pattern.kind in _UNCLEAR):
             self.skipped += 1
@@ -154,7 +154,8 @@ class ComponentLogs:
         for log in logs:
             _name_servers(log)
             log.errors = [entry for entry in log.entries if entry.kind in _ERRORS]
-            log.entries = [entry for entry in log.entries if entry.kind not in _ERRORS]
+            log.successes = [entry for entry in log.entries if entry.kind is Kind.READY]
+            log.entries = [entry for entry in log.entries if entry.kind not in (*_ERRORS, Kind.READY)]
         return logs
 
 

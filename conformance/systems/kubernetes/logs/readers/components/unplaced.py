@@ -23,11 +23,13 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import Unplaced
 
 NO_TIMES = "save the log with kubectl logs --timestamps, or journalctl -o short-iso"
+OTHER_LIBRARIES = "only the logs of etcd and hashicorp/raft are read; others can print raft-facts (docs/recording-raft.md)"
 
 _PROPERTIES = {
     **dict.fromkeys((Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.SOME_LEASE), ONE_LEADER),
     **dict.fromkeys((Kind.ROLE, Kind.KNOWS, Kind.LOSES, Kind.ENTERS, Kind.WINS, Kind.SOME_TERM), ELECTION_SAFETY),
     **dict.fromkeys((Kind.LOG_LOST, Kind.DAMAGED), DURABLE),
+    Kind.OTHER_RAFT: ELECTION_SAFETY,
     Kind.START: MONOTONE_TERM,
     Kind.VOTE: ONE_VOTE,
     Kind.CORRUPT: SAME_HASH,
@@ -50,5 +52,10 @@ def doubt_unplaced(unplaced: Mapping[Kind, Unplaced], outcomes: Outcomes) -> Non
     """Put each property in doubt that such a message is about."""
     for kind, (path, line, has_time) in unplaced.items():
         if kind in _PROPERTIES:
-            problem = f"{_LACKING[kind]}: save whole lines with all fields" if has_time else f"has no time: {NO_TIMES}"
+            if kind is Kind.OTHER_RAFT:
+                problem = f"is an election of another Raft library: {OTHER_LIBRARIES}"
+            elif has_time:
+                problem = f"{_LACKING[kind]}: save whole lines with all fields"
+            else:
+                problem = f"has no time: {NO_TIMES}"
             outcomes.doubts.setdefault(_PROPERTIES[kind], f"{path}:{line} could not be checked, since it {problem}")
