@@ -8,6 +8,7 @@ run/format.py defines both interfaces. Bad input becomes the verdict `invalid`, 
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -63,6 +64,8 @@ EVENTS_BETWEEN_LIMITS = 512
 _LONGEST_BEGINNING = 1 << 16
 _BEFORE_FALLBACK = 1 << 20
 """A trace may begin after so many bytes of an ordinary log."""
+_JSON_ARRAY = re.compile(rb"\[\s*[\[{\]]")
+"""Many loggers start a line with a bracket, too."""
 NEEDS_RESPONSES = "expected recorded responses of an API server, a scheduler or controllers with --release"
 SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
@@ -478,7 +481,7 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
     That is the problem in a Run's header if it looks like one, how files of the chosen format start, or the names of all
     formats.
     """
-    if first.startswith(b"[") or first.split(b"\n", 1)[0].rstrip() == b"{":
+    if _JSON_ARRAY.match(first) or first.split(b"\n", 1)[0].rstrip() == b"{":
         return InvalidInput(path, 1, "expected one JSON object a line, got one on many lines or an array (jq -c writes lines)")
     systems = [row.system for row in rows if row.system is not None]
     if systems and first.startswith((b'{"kubeproof"', b'{"action"')):

@@ -10,6 +10,7 @@ from __future__ import annotations
 import lzma
 import os
 import stat
+import struct
 import tarfile
 import tempfile
 import weakref
@@ -32,7 +33,18 @@ _MAX_READ_BYTES = 1 << 20
 SIGNATURE_BYTES = tarfile.BLOCKSIZE
 _ZIP = (b"PK\x03\x04", b"PK\x05\x06")
 # zipfile raises RuntimeError for unknown methods of compression.
-_ERRORS = (tarfile.TarError, zipfile.BadZipFile, EOFError, zlib.error, lzma.LZMAError, RuntimeError, ValueError, OverflowError)
+_ERRORS = (
+    tarfile.TarError,
+    zipfile.BadZipFile,
+    EOFError,
+    zlib.error,
+    lzma.LZMAError,
+    RuntimeError,
+    ValueError,
+    OverflowError,
+    IndexError,
+    struct.error,
+)
 
 
 class TooLarge(Damaged):
@@ -97,6 +109,12 @@ class _Copy:
         self._position += len(data)
         return data
 
+    def read_tail(self) -> bytes:
+        """Copy the whole stream, and return its last bytes."""
+        self.fill(MAX_BYTES + 1)
+        self.seek(max(0, self._size - _MAX_READ_BYTES))
+        return self.read(_MAX_READ_BYTES)
+
     def seek(self, position: int) -> None:
         self._position = position
 
@@ -149,8 +167,13 @@ class Archive:
             raise Damaged(f"expected whole {self.kind} data: {error}") from error
 
     def _list_zip(self) -> None:
-        self._copy.fill(MAX_BYTES + 1)
+        # zipfile reads a directory of any size into memory, and does not compare it with the count in the last record.
+        count, directory_bytes = _measure_zip_directory(self._copy.read_tail())
+        if count > MAX_MEMBERS or directory_bytes > MAX_MEMBERS * MAX_NAME_LENGTH:
+            raise _refuse(f"{MAX_MEMBERS:,} members")
         archive = zipfile.ZipFile(self._copy.file)
+        if len(archive.infolist()) < count:
+            self.damage = "expected whole zip data: its directory lacks members"
         for entry in archive.infolist():
             if stat.S_ISLNK(entry.external_attr >> 16):
                 self._admit(entry.filename, 0)
@@ -182,8 +205,14 @@ class Archive:
             for part in name[-MAX_NAME_LENGTH:].replace("\0", "").replace("\\", "/").split("/")
             if part not in ("", ".", "..")
         ]
-        path = self.path.joinpath(*parts or ["unnamed"])
-        while path in self.files:
+        *folders, last = parts or ["unnamed"]
+        path = self.path
+        for folder in folders:
+            path /= folder
+            while path in self.files:
+                path = path.with_name(f"{path.name}~")
+        path /= last
+        while path in self.files or path in self.names:
             path = path.with_name(f"{path.name}~{len(self.files)}")
         self._budget.charge(path, size)
         child = path
@@ -193,6 +222,17 @@ class Archive:
             child = child.parent
         self.names[child.parent].add(child.name)
         return path
+
+
+def _measure_zip_directory(tail: bytes) -> tuple[int, ...]:
+    """Return the number of members and the size of their directory (PKWARE's APPNOTE.TXT, 4.3.14 to 4.3.16)."""
+    before, _, record = tail.rpartition(b"PK\x05\x06")
+    if len(record) == len(tail):
+        raise zipfile.BadZipFile("its directory is missing")
+    zip64_record = before[-76:]
+    if zip64_record.startswith(b"PK\x06\x06"):
+        return struct.unpack_from("<32xQQ", zip64_record)
+    return struct.unpack_from("<6xHI", record)
 
 
 def _open_zip_member(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> Any:

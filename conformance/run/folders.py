@@ -10,7 +10,7 @@ import os
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
+from kubeproof.conformance.run.archives import get_archive
 
 
 def is_folder(path: Path) -> bool:
@@ -52,7 +52,7 @@ def find_root(folder: Path) -> Path:
         paths = [path for path in find_paths(folder, "*") if not path.name.startswith(("__MACOSX", "._", ".DS_Store"))]
         if len(paths) != 1 or not is_folder(paths[0]):
             break
-        if paths[0] in archive.files and (archive.damage or paths[0] not in OPEN_ARCHIVES):
-            break  # The root must not hide a file, or the damage of an outer archive.
+        if paths[0] in archive.files and archive.damage:
+            break  # The root must not hide the damage of an outer archive.
         folder = paths[0]
     return folder

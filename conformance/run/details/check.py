@@ -172,7 +172,7 @@ class CheckDetails(RejectionDetails):
     violations: Sequence[PropertyViolation] | UnsetType = UNSET
     """The violations, the main one first. For a Run of `manifests`, each is a ManifestViolation."""
     skipped_files: list[str] | UnsetType = UNSET
-    """The files and subfolders of a folder in which nothing was recognised."""
+    """The files, subfolders and sections of a bundle in which nothing was recognised."""
     core: list[ClientOperation] | UnsetType = UNSET
     """The operations of a history that contradict each other."""
     legal_prefix: list[str] | UnsetType = UNSET

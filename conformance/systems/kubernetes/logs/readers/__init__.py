@@ -2,7 +2,8 @@
 
 - sources.py recognizes the format of each file, and runs its reader. lines.py decodes the lines. Start there.
 - audit.py reads audit logs, with servers.py to tell API servers apart and heartbeats.py as a fast path. exports.py and gke.py
-  convert what cloud providers export. parallel.py and pieces.py read a long audit log with several processes.
+  convert what cloud providers export, and yaml_events.py converts YAML.
+  parallel.py and pieces.py read a long audit log with several processes.
 - watches.py reads recorded watches, etcd.py the events of etcd, clients.py the request logs of clients, and runs.py kubeproof's
   own Runs, with trials.py for those of tests.
 - components/ reads the ordinary text logs of etcd and other components. These have no resourceVersions, so it also has their

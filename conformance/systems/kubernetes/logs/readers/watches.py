@@ -11,7 +11,7 @@ of delivery can only be checked before the facts are sorted.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from typing import Literal
 
@@ -39,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.silence import StallDetector
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, PRINTED, Delivered, Stream, guess_namespace
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import is_logger_record
 
 CHANGES = {"ADDED": facts.ADDED, "MODIFIED": facts.MODIFIED, "DELETED": facts.DELETED}
 SELECTED_CHANGES = {"ADDED": facts.PRESENT, "MODIFIED": facts.MODIFIED, "DELETED": facts.LEFT, PRINTED: facts.PRESENT}
@@ -269,17 +270,29 @@ def is_watched(line: bytes, *, is_quoted: bool) -> bool:
 
     Logs and annotations quote objects, too. A manifest has no resourceVersion, and the `type` of an event is one of a few.
     """
-    fields = msgspec.json.decode(line, type=dict[str, Raw])
+    fields = _decode_fields(line)
     if "metadata" in fields:
         return not is_quoted and b'"resourceVersion"' in line
     return b'"metadata"' in line or bytes(fields["type"]).strip(b'"').decode(errors="replace") in (*CHANGES, BOOKMARK)
+
+
+_decode_raw: Callable[[bytes], Raw] = msgspec.json.Decoder(Raw).decode
+_decode_fields = msgspec.json.Decoder(dict[str, Raw]).decode
+
+
+def _decode_unless_logged(line: bytes) -> Raw | None:
+    """Return the JSON of a line, or None if it is of an ordinary log, which may have printed an object."""
+    raw = _decode_raw(line)
+    if line.startswith(b"{") and b'"resourceVersion"' not in line and is_logger_record(_decode_fields(line)):
+        return None
+    return raw
 
 
 class StreamReader:
     """Reads one watch, which may have a selector: events as a server sends them, or objects as kubectl prints them."""
 
     type = Raw
-    decode = msgspec.json.Decoder(Raw).decode
+    decode = staticmethod(_decode_unless_logged)
     _decode_line = msgspec.json.Decoder(_StreamLine).decode
 
     def __init__(self, context: Context) -> None:
