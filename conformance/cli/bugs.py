@@ -1,7 +1,7 @@
 """`kubeproof bugs`: shows that kubeproof finds the documented bugs of Raft, etcd and Kubernetes.
 
 Each bug can be injected, and has a scenario that is explored twice: it must be violated with the bug, and hold without it. That
-tests the checker itself. scenarios/track_record.py does the work; this module selects the bugs and prints their table.
+tests the checker itself. scenarios/track_record.py does the work; this module selects the bugs and prints them.
 """
 
 from __future__ import annotations
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster | None, report: Report) -> int:
     """Check that each documented bug is found.
 
-    With the bug its property must be violated; without it all properties must hold. With ID, the counterexample is
-    printed; without, all bugs are checked.
+    With the bug its property must be violated; without it all properties must hold. Without ID, all bugs are checked.
+    -v prints the steps of each counterexample.
 
     \b
     Examples:
@@ -68,5 +68,5 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
             else:
                 print_text([f"skipped: {id_}: {why}"], sys.stderr)
     return report.check_all(
-        "bug", chosen, check_bug, partial(format_bug, has_steps=bool(ids)), cluster or make_warm_executor(len(chosen), jobs)
+        "bug", chosen, check_bug, partial(format_bug, is_named=bool(ids)), cluster or make_warm_executor(len(chosen), jobs)
     )

@@ -27,7 +27,7 @@ from kubeproof.conformance.operators.groups import (
     find_simplest,
     merge_timeline,
 )
-from kubeproof.conformance.operators.harness.inputs import AT_REQUESTS, ORDERS
+from kubeproof.conformance.operators.harness.inputs import AT_REQUESTS, NEEDING_REPAIR, ORDERS
 from kubeproof.conformance.operators.harness.record import USER
 from kubeproof.conformance.operators.learning import OperatorCampaign
 from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
@@ -228,16 +228,27 @@ def _list_denied(campaign: Campaign) -> list[DeniedRequest]:
 
 
 def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
-    """Yield remarks that do not affect the verdict, such as faults that did not apply and harmless differences."""
+    """Yield remarks that do not affect the verdict, such as harmless differences. Those that call for action come first."""
+    samples = campaign.samples
+    records = [*samples, *campaign.older_samples, *filter(None, [campaign.probe])]
+    if addresses := sorted(
+        {address for record in records for address, _ in record.listeners if not ip_address(address).is_loopback}
+    ):
+        listeners = join_with_and(addresses)
+        yield f"{campaign.operator.title} listens on {listeners}, which other machines can reach: bind it to 127.0.0.1"
     passes = [entry.passed for entry in campaign.ledger.entries.values() if entry.passed]
-    for note, count in sorted(Counter(note for passed in passes for note in passed.notes).items()):
-        yield f"{note} ({format_count(count, 'test')})"
+    unrepaired: set[str] = set()
+    for entry in campaign.ledger.entries.values():
+        if entry.passed and any(fault.kind in NEEDING_REPAIR for fault in entry.case.faults):
+            unrepaired.update(entry.passed.notes)
+    counts_by_note = Counter(note for passed in passes for note in passed.notes)
+    for note in sorted(counts_by_note, key=lambda note: (note not in unrepaired, note)):
+        yield f"{note} ({format_count(counts_by_note[note], 'test')})"
     if campaign.unsampled:
         unsampled = format_count(campaign.unsampled, "test")
         yield f"races, batches and events are sampled, repetitions last: `--only .` runs {unsampled} more"
     if missed := [entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if is_repetition(entry, campaign)]:
         yield f"repeated requests did not occur again in {format_count(len(missed), 'test')}, such as `{missed[0]}`"
-    samples = campaign.samples
     for order in ORDERS:
         runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
         writes = [Counter(write.point[:3] for write in record.writes if write.point) for record in runs]
@@ -261,16 +272,10 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield f"`pause` and `freeze` do not apply: {campaign.operator.title} elects no leader"
     if samples and not any(record.stale_lists for record in samples):
         yield f"`stale-restart` does not apply: {campaign.operator.title} never lists with resourceVersion=0"
-    records = [*samples, *campaign.older_samples, *filter(None, [campaign.probe])]
     yield from dict.fromkeys(warning for record in records for warning in record.warnings)
     if campaign.probe and campaign.probe.fixed_ports:
         ports = join_with_and(map(str, campaign.probe.fixed_ports))
         yield f"tests ran one at a time, since the operator listens on port {ports}: give it {{port}}, or disable that listener"
-    if addresses := sorted(
-        {address for record in records for address, _ in record.listeners if not ip_address(address).is_loopback}
-    ):
-        listeners = join_with_and(addresses)
-        yield f"{campaign.operator.title} listens on {listeners}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
         unused -= {identify(doubt) for doubt in (*campaign.list_doubts(), *campaign.list_unserved_webhooks())}

@@ -51,8 +51,8 @@ def format_exploration(result: Result) -> list[str]:
     return [*format_heading(result, summarize_hazards(result)), *indent(lines)]
 
 
-def format_bug(result: Result, *, has_steps: bool = True) -> list[str]:
-    """Return whether a documented bug was found, and how. With `has_steps`, its counterexample is printed by default."""
+def format_bug(result: Result, *, is_named: bool = True) -> list[str]:
+    """Return whether a documented bug was found, and how. With `is_named`, its effect is printed by default, too."""
     details = result.details
     if not isinstance(details, BugDetails):
         return format_result(result)
@@ -63,8 +63,8 @@ def format_bug(result: Result, *, has_steps: bool = True) -> list[str]:
     row = make_printable(f"{result.subject}  ({figures})  {outcome}")
     steps = []
     if details.replay:
-        steps = [f"with the bug: {details.violation}", *details.story, keep_whole(f"replay: {details.replay}")]
-    return [f"{format_verdict(result.verdict)}  {row}", *indent(steps if has_steps else detail(steps, "counterexample", 1))]
+        steps = [f"with the bug: {details.violation}", *detail(details.story, "step"), keep_whole(f"replay: {details.replay}")]
+    return [f"{format_verdict(result.verdict)}  {row}", *indent(steps if is_named else detail(steps, "counterexample", 1))]
 
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:

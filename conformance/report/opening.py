@@ -10,8 +10,11 @@ from kubeproof.conformance.report.fields import get_violations
 from kubeproof.conformance.run.details.campaign import CampaignDetails
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.details.manifests import ManifestViolation
+from kubeproof.conformance.run.details.raft import ComparisonDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -104,7 +107,9 @@ def state_outcome(result: Result) -> str:
 
 
 def advise(result: Result) -> str:
-    """Return what to do about the main finding. It is empty where each finding has a fix of its own, as in manifests."""
+    """Return what to do about the main finding or gap. It is empty where each has a fix of its own, as in manifests."""
+    if result.verdict is Verdict.UNKNOWN:
+        return _advise_on_gaps(result)
     if result.verdict is not Verdict.VIOLATED:
         return ""
     details = result.details
@@ -117,22 +122,31 @@ def advise(result: Result) -> str:
     return f"next: {step}" if step else ""
 
 
+def _advise_on_gaps(result: Result) -> str:
+    details = result.details
+    if isinstance(details, ExplorationDetails | ComparisonDetails) and details.walked:
+        return "next: random steps can only find violations; for `holds`, search a small size exhaustively"
+    if isinstance(details, CheckDetails) and all(gap.kind is GapKind.UNCHECKED for gap in result.gaps):
+        return "next: nothing wrong was found; check a recording that has what is missing"
+    return ""
+
+
 def _choose_next_step(result: Result) -> str:
     details = result.details
     explained = f"`kubeproof help {result.property}` explains the property"
     match details:
         case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
             return "find out what has made the cited change"
+        case CheckDetails(violations=[ManifestViolation(), *_]):
+            return "`kubeproof manifests` suggests a change of the workload"
         case CheckDetails():
             return f"look for the bug in the system that was recorded, or in its recorder; {explained}"
         case ExplorationDetails(as_expected=True):
             return f"nothing to fix, as this scenario demonstrates the violation; {explained}"
         case ExplorationDetails():
             return "change the system or its settings so that these steps cannot happen, and explore it again"
-        case SimulationDetails() if details.bugs:
-            return f"run the same seed without --bug, to confirm that the injected bug is the cause; {explained}"
         case SimulationDetails():
-            return f"unless your options are unsafe, report this seed as a bug of kubeproof; {explained}"
+            return f"with --bug or an unsafe setting this is expected, otherwise report the seed to kubeproof; {explained}"
         case TimingDetails():
             return _advise_on_timing(details)
         case CampaignDetails():

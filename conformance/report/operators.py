@@ -18,6 +18,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 WRITES_MAX = 14
 DIFF_MAX = 12
 LOG_MAX = 6
+REMARKS_MAX = 3
 WIDTH = 200
 
 
@@ -47,10 +48,16 @@ def format_operator_result(result: Result) -> list[str]:
     lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
     lines += keep_first(label_lines("accepted", [effect.message for effect in details.accepted]), 1, "more accepted effect")
     lines += detail(label_lines("masked", details.masks), "masked field")
-    lines += keep_first(label_lines("notes", details.notes), 1, "more note")
+    lines += keep_first(label_lines("notes", details.notes), _count_shown_notes(details), "more note")
     if advice := advise(result):
         lines.append(advice)
     return [first, *indent([*lines, *format_unchecked(result)])]
+
+
+def _count_shown_notes(details: CampaignDetails) -> int:
+    """Return how many of the lines for remarks are left when each other sort has got one."""
+    differences = details.differences if isinstance(details, ComponentDetails) else ()
+    return max(1, REMARKS_MAX - sum(map(bool, (details.denied, details.accepted, differences))))
 
 
 def _format_group(group: FailureGroup) -> Iterator[str]:

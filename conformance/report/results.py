@@ -30,7 +30,7 @@ from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.properties import list_outside
+from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 ResultFormatter = Callable[[Result], list[str]]
@@ -80,7 +80,7 @@ def format_findings(result: Result, *, all_violations: bool = False) -> list[str
 
 def format_unchecked(result: Result) -> list[str]:
     """Return the properties and files that were not checked, with the reasons. That of an `unknown` is in its message."""
-    unchecked = list_outside(result)
+    unchecked = list_unchecked(result)
     by_reason: dict[str, list[str]] = {}
     for name, reason in unchecked.items():
         by_reason.setdefault(reason, []).append(name)

@@ -18,7 +18,7 @@ import msgspec
 from msgspec import structs
 
 from kubeproof.conformance.report.fields import get_incident
-from kubeproof.conformance.report.lines import abridge
+from kubeproof.conformance.report.lines import abridge, detail
 from kubeproof.conformance.report.results import INDENT, format_check_result, format_write_diff, make_printable
 from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import PropertyViolation
@@ -77,7 +77,7 @@ def format_incident_report(result: Result, *, all_violations: bool = False) -> l
             story += [INDENT + line for line in mark.diff]
     if incident.omitted:
         story.append(f"{incident.omitted:,} more are on the page")
-    return [*lines, "", *map(make_printable, story), ""]
+    return [*lines, *detail([""]), *map(make_printable, story), *detail([""])]
 
 
 def build_time_axis(result: Result) -> Mapping[str, Any] | None:

@@ -20,7 +20,7 @@ def test_either_name_is_accepted(name, tmp_path):
 
 @pytest.mark.long
 def test_bugs_prints_the_counterexample():
-    done = commands.run(["bugs", SWITCH])
+    done = commands.run(["bugs", "-v", SWITCH])
     assert done.returncode == 0
     assert "with the bug: There are never more pods than replicas." in done.stdout
     assert "3. controller-manager crashes" in done.stdout
