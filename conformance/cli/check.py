@@ -19,7 +19,7 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, jobs_option, release_option
-from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.output import CheckInput, Report
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -47,7 +47,9 @@ _OPTIONS = (
         "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
     ),
     click.option("--all", "all_violations", is_flag=True, help="List all violations instead of the first of each property."),
-    click.option("--model", metavar="NAME|FILE.py[:NAME]", help="Check a client history against this model."),
+    click.option(
+        "--model", metavar="NAME|FILE.py[:NAME]", help="The model of a client history, or in `report` of a counterexample."
+    ),
     click.option(
         "--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable."
     ),
@@ -135,8 +137,9 @@ def check_paths(
     release: Release | None,
     cluster: Cluster | None,
     report: Report,
+    extend: Callable[[CheckInput], CheckInput] = lambda check: check,
 ) -> int:
-    """Check each path, or all as one trace, print the results, and return the exit code."""
+    """Check each path, or all as one trace, print the results, and return the exit code. `extend` adds kinds of input."""
     from kubeproof.conformance.check import check_merged
     from kubeproof.conformance.check.grouping import belong_together
     from kubeproof.conformance.cli.history_model import open_history_model
@@ -165,10 +168,10 @@ def check_paths(
         return report.check_all("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
     if cluster is not None:
         judge = partial(_check_on_worker, model=model, **options)
-        return report.check_all("check", paths, judge, lines, cluster)
+        return report.check_all("check", paths, extend(judge), lines, cluster)
     with open_history_model(model) as chosen:
         judge = partial(_check, chosen=chosen, jobs=jobs, **options)
-        return report.check_all("check", paths, judge, lines)
+        return report.check_all("check", paths, extend(judge), lines)
 
 
 def _parse_invariants(always: Sequence[str], eventually: Sequence[str]) -> tuple[object, ...]:

@@ -15,15 +15,14 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import INDENT, format_result
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 
 
 @click.command(cls=Command, manual="command-line.md")
 @click.argument("runs", metavar="RUN...", nargs=-1, required=True)
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
-@click.option("--model", metavar="FILE.py[:NAME]", help="The custom model, if the Run was made with one.")
+@click.option("--model", metavar="FILE.py[:NAME]", help="The custom model or specification, if the Run was made with one.")
 @click.option("--real", is_flag=True, help="Replay a Run of `explore failover` on the etcd and Kubernetes from the PATH.")
 @add_engine_options
 def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: bool, report: Report) -> int:
@@ -31,6 +30,7 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: boo
 
     Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
     or - for standard input. The verdict is about the reproduction: a counterexample that occurs again holds.
+    A recording of live clients cannot be repeated, and gets the verdict of `check`.
 
     With --real the verdict is about Kubernetes: violated if the counterexample is confirmed, holds if it is
     refuted, and unknown if a component has not done a step in time.
@@ -44,7 +44,7 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: boo
         if node or model:
             raise click.UsageError("--real replays Runs of `explore failover`, which have no --node or --model")
         return _replay_on_real_components(runs, report)
-    return report.check_all("replay", runs, partial(check_replay, node=node, model=model), _format_replay)
+    return report.check_all("replay", runs, partial(check_replay, node=node, model=model))
 
 
 def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
@@ -60,11 +60,3 @@ def check_replay(run: str, limits: Limits, node: str | None = None, model: str |
     from kubeproof.conformance.scenarios.replay import replay as replay_run
 
     return replay_run(run, limits, node, model)
-
-
-def _format_replay(result: Result) -> list[str]:
-    """Return the result with an explicit success. For a counterexample, `holds` alone could be read as "the bug is fixed"."""
-    lines = format_result(result)
-    if result.verdict is Verdict.HOLDS:
-        lines.insert(1, f"{INDENT}every event is as recorded")
-    return lines

@@ -24,11 +24,9 @@ from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Combinat
 from kubeproof.conformance.explore.growing import HashSet
 from kubeproof.conformance.explore.numbering import Numbering
 from kubeproof.conformance.explore.predicates import get_arity, has_result, is_always
-from kubeproof.conformance.explore.system import Eventually, Model, Property, Recoverable
+from kubeproof.conformance.explore.system import DEADLOCK, Eventually, Model, Property, Recoverable
 
 COMBINATIONS_PER_BATCH = 1 << 14
-
-DEADLOCK = Property("deadlock", "A state without any enabled step is a valid final state.", lambda: False)
 
 
 class Broken(Exception):

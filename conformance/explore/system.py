@@ -118,6 +118,9 @@ class Property:
     ascending: bool = False
 
 
+DEADLOCK = Property("deadlock", "A state without any enabled step is a valid final state.", lambda: False)
+
+
 @dataclass(frozen=True, slots=True)
 class Recoverable:
     """AG EF: from every reachable state in which `when` holds, a state in which `goal` holds is reachable.

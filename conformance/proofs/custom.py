@@ -404,7 +404,7 @@ class _Proof:
     def _refute(self, attempt: Attempt, message: str, lines: list[str], run: Run) -> None:
         attempt.account.gaps.clear()  # The run settles what the prover has left open.
         attempt.add_finding(message)
-        attempt.details.counterexample = str(narration.save_run(self._spec, attempt.name, run))
+        attempt.details.counterexample = str(narration.save_run(self._spec, attempt.name, run, self._lassos.get(attempt.name)))
         attempt.details.steps = len(run.steps)
         self._add_evidence(attempt, lines, run)
 

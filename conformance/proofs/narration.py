@@ -2,7 +2,7 @@
 
 There are three kinds: a run from an initial state that violates an invariant; a lasso, which ends in a loop that never reaches
 a goal; and a counterexample to induction, one step from a state that may be unreachable. They become sentences for the
-terminal, a table of states for the HTML page, and a trace file for `kubeproof show`.
+terminal, a table of states for the HTML page, and a trace file for `kubeproof show`, `report` and `replay`.
 """
 
 from __future__ import annotations
@@ -10,14 +10,16 @@ from __future__ import annotations
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
+
+from msgspec import Meta, Struct, to_builtins
 
 from kubeproof.conformance.run.details.proof import SpecificationState
 from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.run import Event, Header, write_run
+from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, write_run
 from kubeproof.conformance.run.verdict import format_step_count
 from kubeproof.models.logic.counterexamples import Counterexample
-from kubeproof.models.logic.formulas import Variable
+from kubeproof.models.logic.formulas import Variable, name_of
 from kubeproof.models.logic.lassos import Lasso
 from kubeproof.models.logic.pictures import draw_pictures, list_changes, list_values, write_state
 from kubeproof.models.logic.reachable import ViolatingRun
@@ -77,15 +79,30 @@ def tabulate(spec: Specification, run: Run) -> list[SpecificationState]:
     return [SpecificationState(step, {name: state[name] for name in names}) for step, state in zip(steps, states, strict=True)]
 
 
-def save_run(spec: Specification, name: str, run: Run) -> Path:
+class RunOptions(Struct, omit_defaults=True):
+    """The options in the header of such a Run. With its first state and its steps, they suffice for a replay."""
+
+    property: str
+    sizes: dict[str, Annotated[int, Meta(ge=1, le=1000)]]
+    stem: Annotated[int, Meta(ge=0)] | None = None
+    """The number of steps before the loop of a lasso."""
+    values: dict[str, str] = {}
+    """The elements for which a lasso misses the goal."""
+
+
+def save_run(spec: Specification, name: str, run: Run, lasso: Lasso | None = None) -> Path:
     """Write the run of a property as a Run in a new temporary folder."""
+    options = RunOptions(name, {name_of(sort): len(elements) for sort, elements in run.initial.universes.items()})
+    if lasso is not None:
+        options.stem = lasso.stem
+        options.values = {variable.name: str(element) for variable, element in lasso.values.items()}
     events = [Event(action="initially", actor=spec.name, state=list_values(spec, run.initial))]
     for step, sentence in zip(run.steps, _describe_steps(spec, run), strict=True):
         arguments = {each.name: str(element) for each, element in step.arguments.items()} | {"sentence": sentence}
         events.append(Event(action=step.action, actor=spec.name, args=arguments, state=list_values(spec, step.state)))
     path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{name}.ndjson"
     with write_atomically(str(path)) as file:
-        write_run(file, Header(system="specification", source=f"kubeproof prove {spec.name}"), events)
+        write_run(file, Header(system=SPECIFICATION, source=f"kubeproof prove {spec.name}", options=to_builtins(options)), events)
     return path
 
 

@@ -12,6 +12,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.details.raft import ComparisonDetails
+from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.gaps import GapKind
@@ -97,6 +98,8 @@ def state_outcome(result: Result) -> str:
     if result.property or result.message:
         return ": ".join(filter(None, (result.property, result.message)))
     details = result.details
+    if result.verdict is Verdict.HOLDS and isinstance(details, ReplayDetails):
+        return _state_reproduction(details)
     if result.verdict is not Verdict.HOLDS or not isinstance(details, ExplorationDetails):
         return ""
     if not details.bounds:
@@ -106,10 +109,19 @@ def state_outcome(result: Result) -> str:
     return f"no violation within the bounds {within}{hint}"
 
 
+def _state_reproduction(details: ReplayDetails) -> str:
+    """For a counterexample, `holds` alone could be read as "the bug is fixed"."""
+    if violation := details.reproduced or next(iter(details.violations or ()), None):
+        return f"every event is as recorded, and the violation occurs again: {violation.property}: {violation.message}"
+    return "every event is as recorded"
+
+
 def advise(result: Result) -> str:
     """Return what to do about the main finding or gap. It is empty where each has a fix of its own, as in manifests."""
     if result.verdict is Verdict.UNKNOWN:
         return _advise_on_gaps(result)
+    if isinstance(result.details, ReplayDetails) and result.details.reproduced:
+        return result.details.reproduced.advice or ""
     if result.verdict is not Verdict.VIOLATED:
         return ""
     details = result.details

@@ -8,6 +8,7 @@ its own actions, arguments, messages and states on top of it, as raft_events.py 
 from __future__ import annotations
 
 import json as std_json
+import os
 from collections.abc import Callable, Iterable, Iterator
 from typing import Annotated, Any, Generic, Literal, Protocol, TypeVar
 
@@ -17,6 +18,9 @@ from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Read
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
+
+SPECIFICATION = "specification"
+"""The system in the header of a counterexample of `kubeproof prove`."""
 
 
 class Header(Struct, forbid_unknown_fields=True, kw_only=True):
@@ -28,6 +32,11 @@ class Header(Struct, forbid_unknown_fields=True, kw_only=True):
     source: str = ""
     options: dict[str, Any] = field(default_factory=dict)
     """A Run can be replayed only if these determine its events."""
+
+    @property
+    def is_counterexample(self) -> bool:
+        """Whether `explore` or `prove` has written the Run, so that it is a path of a model."""
+        return "way" in self.options or self.system == SPECIFICATION
 
 
 class _Kind(Struct):
@@ -117,6 +126,16 @@ class RunReader(Generic[AnyEvent]):
             for event in events:
                 if event is not None:
                     yield event
+
+
+def peek_header(path: str) -> Header | None:
+    """Return the header if the path is a Run in a regular file. A pipe is not read, since it cannot be read again."""
+    if path == "-" or not os.path.isfile(path):
+        return None
+    try:
+        return RunReader[Event](path).header
+    except InvalidInput:
+        return None
 
 
 _HEADER = 'the header of a Run, {"kubeproof":"run","version":1,"system":...}'

@@ -423,7 +423,8 @@ def _check_custom_mapping(
     spec = mapping.specification.name
     account.details.refines = (account.details.refines or {}) | {file: compared.make_details()}
     if compared.problem:
-        account.details |= save_counterexample(name, scenario, model, Counterexample(NOT_REFINED, "", compared.way, [], False))
+        departure = Counterexample(NOT_REFINED, "", compared.way, [], False, refines=(recorded.CUSTOM_MAPPING,))
+        account.details |= save_counterexample(name, scenario, model, departure)
         account.details.replay = UNSET  # a replay has no mapping, so it would not find this
         message = f"The model departs from {spec} after {format_step_count(len(compared.way))}: {compared.problem}."
         account.findings.append(Finding(file, message, NOT_REFINED, step=len(compared.way)))
@@ -452,7 +453,8 @@ def _check_goals(
             if id_ in scenario.leaves_out:
                 continue
             lasso, unchecked, is_open = outcomes[id_]
-            violation = lasso and Counterexample(id_, theorem.sentence, *lasso, False, True, (mapping.specification.name,))
+            refined = recorded.CUSTOM_MAPPING if isinstance(mapping, StateMapping) else mapping.specification.name
+            violation = lasso and Counterexample(id_, theorem.sentence, *lasso, False, True, (refined,))
             hazard = None if id_ in scenario.forbid else _find_hazard(mapping, theorem.name, search.model)
             if unchecked:
                 account.outside[id_] = unchecked

@@ -73,9 +73,10 @@ def _check_explored(mappings: Sequence[AnyMapping], search: Exploration, limits:
     return outcomes
 
 
-def misses_goal(mapping: RefinementMap, model: Model, way: Way, limits: Limits) -> bool:
-    """Return whether a fair run through the states of a path misses the goal of a theorem. Raises LimitReached."""
-    return any(outcome.lasso is not None for outcome in _check_path(mapping, model, way, limits).values())
+def find_missed_goal(mapping: RefinementMap, model: Model, way: Way, limits: Limits) -> str | None:
+    """Return the id of a theorem whose goal a fair run through the states of a path misses. Raises LimitReached."""
+    outcomes = _check_path(mapping, model, way, limits)
+    return next((id_ for id_, outcome in outcomes.items() if outcome.lasso is not None), None)
 
 
 def _check_path(mapping: AnyMapping, model: Model, way: Way, limits: Limits) -> dict[str, Outcome]:

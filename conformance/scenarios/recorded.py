@@ -27,6 +27,9 @@ from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 
 WAY = "way"
 SENTENCE = "sentence"
+LOOP = "From here on the same again and again:"
+CUSTOM_MAPPING = "(custom)"
+"""Stands in `refines` for a user's mapping, which is a Python file and so cannot be named by a Run."""
 STEPS_MAX = 1000
 NUMBER_MAX = 1 << 16
 
@@ -71,9 +74,10 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         options = msgspec.convert(header.options, Options)
     except msgspec.ValidationError as error:
         raise InvalidInput("options", None, explain_validation_error(str(error), Options)) from error
+    refines = [name for name in options.refines or () if name != CUSTOM_MAPPING]
     if own is not None:
         scenario = own.make_scenario(options.size, options.options, system=header.system)
-        return msgspec.structs.replace(scenario, forbid=options.forbid or [], refines=options.refines or []), options.way
+        return msgspec.structs.replace(scenario, forbid=options.forbid or [], refines=refines), options.way
     if is_own(header.system):
         raise InvalidInput("system", None, f"expected --model with the user's file, as this is a Run of {header.system}")
     if node is None:
@@ -87,7 +91,7 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         bugs=options.bugs,
         node=node or options.node,
         leaves_out=options.leaves_out,
-        refines=options.refines or [],
+        refines=refines,
         forbid=options.forbid or [],
         node_options=options.node_options or {},
         release=options.release or None,
@@ -120,6 +124,11 @@ def _number_successors(model: Model, way: Way) -> list[int]:
 def _make_events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
     if model.record is not None:
         return model.record([action for action, _ in way])
+    return list_step_events(model, way)
+
+
+def list_step_events(model: Model, way: Way) -> list[Event]:
+    """Return one event for each step, with the states and messages in words."""
     events = [_make_event(model, action, state) for action, state in way]
     for event, step in zip(events, narrate_path(model, way), strict=False):
         event.actor = step.actor
@@ -154,7 +163,7 @@ def describe_steps(model: Model, way: Way) -> list[str]:
     ]
     lines = [f"{number}. {text}" for number, text in enumerate(texts, 1)]
     if states.index(states[-1]) < len(way):
-        lines.insert(states.index(states[-1]), "From here on the same again and again:")
+        lines.insert(states.index(states[-1]), LOOP)
     return lines
 
 

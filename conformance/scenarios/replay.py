@@ -3,10 +3,13 @@
 The header of such a Run contains everything that it depends on: the seed and the options, or the scenario and the path. The
 simulator or the model writes its events to a `Comparison` instead of a file, and the first difference ends the replay. A
 counterexample must also still violate a property, but its wording may have changed (reproduced.py).
+
+A recording of live clients and servers cannot be repeated. Its requests are replayed on the model, as `kubeproof check` does.
 """
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
@@ -18,26 +21,31 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, load_simulation
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.run import Event, Header, RunReader
+from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, RunReader
 from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
-from kubeproof.conformance.scenarios.goals import misses_goal
 from kubeproof.conformance.scenarios.own_model import OwnModel, import_model
-from kubeproof.conformance.scenarios.refine import find_refinement_map
+from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.manifests import incidents
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 from kubeproof.impl.release import MIXED, Release
 
 REPLAY = "replay"
+RECORDED_SYSTEMS = ("apiserver", "etcd", "kubernetes")
+ONLY_CHECKED = "a recording of live clients cannot be repeated, so it was checked as by `kubeproof check`"
+NO_MAPPING = "every event is as recorded, but only `kubeproof explore --refines` checks the steps against a custom mapping"
 
 
 def replay(path: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
@@ -51,7 +59,13 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     account = Account()
     try:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
-        if run.header.system == incidents.SYSTEM:
+        if _is_recording(run.header):
+            return _check_recording(path, limits)
+        if run.header.system == SPECIFICATION:
+            from kubeproof.conformance.proofs.replay import replay_specification  # Z3 is slow to import.
+
+            details |= replay_specification(path, run, model, limits)
+        elif run.header.system == incidents.SYSTEM:
             details |= manifests.replay_manifests(path, run, limits)
         else:
             with nullcontext() if model is None else import_model(model) as own:
@@ -59,6 +73,8 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
         if _is_of_kubernetes(run.header):
             details.release = Release.parse(run.header.options.get("release") or MIXED).label
         account.checked.append(REPLAY)
+        if _has_custom_mapping(run.header):
+            account.gaps.append(Gap(GapKind.UNSETTLED, NO_MAPPING))
     except ReplayMismatch as different:
         account.findings.append(Finding(REPLAY, str(different)))
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
@@ -71,6 +87,37 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     return decide(account).make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
 
 
+def restore_path(path: str) -> tuple[Model, recorded.Way] | None:
+    """Return the model and the steps of a counterexample of a shipped system, or None unless its events recur."""
+    try:
+        run = RunReader[Event](path)
+        scenario, numbers = recorded.read_header(run.header)
+        model = scenario.model()
+        way = recorded.take(model, numbers, Limits())
+        _compare_path(Comparison(run), scenario, model, way)
+    except (InvalidInput, ReplayMismatch):
+        return None
+    return model, way
+
+
+def _is_recording(header: Header) -> bool:
+    return header.system in RECORDED_SYSTEMS and header.options.keys().isdisjoint((recorded.WAY, "simulation"))
+
+
+def _check_recording(path: str, limits: Limits) -> Result:
+    if path == "-" or not os.path.isfile(path):  # The header has been read, and a pipe cannot be read again.
+        raise InvalidInput(path, 1, "expected a file for a recording of live clients; `kubeproof check` reads one from a pipe")
+    result = check_file(path, "run", limits)
+    checked = result.get_details(CheckDetails)
+    details = ReplayDetails(events=checked.events, line=checked.line, steps=None, evidence=checked.evidence)
+    details |= Details(properties=checked.properties, not_judged=checked.not_judged)
+    return replace(result, kind=REPLAY, message="; ".join(filter(None, (result.message, ONLY_CHECKED))), details=details)
+
+
+def _has_custom_mapping(header: Header) -> bool:
+    return header.options.get("refines") == [recorded.CUSTOM_MAPPING]
+
+
 def _is_of_kubernetes(header: Header) -> bool:
     return header.system in (*OF_KUBERNETES, incidents.SYSTEM) or header.options.get("simulation") == "cluster"
 
@@ -81,10 +128,12 @@ def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayD
     details.steps = maker.steps
     details.evidence = [Evidence(path, None, sentence) for sentence in maker.sentences]
     try:
-        maker.make(comparison)
+        finding = maker.make(comparison)
         comparison.end()
     finally:
         details.events = comparison.events
+    if finding:
+        details.reproduced = PropertyViolation(finding.property, finding.message, [], advice=finding.advice or msgspec.UNSET)
 
 
 # ---- comparison
@@ -132,9 +181,9 @@ class Comparison:
 
 
 class Replayer(NamedTuple):
-    """Writes the Run again. For a counterexample, it also has the number of steps and their descriptions."""
+    """Writes the Run again. For a counterexample, it returns the violation, and has the steps."""
 
-    make: Callable[[Comparison], object]
+    make: Callable[[Comparison], AnyFinding | None]
     steps: int | None = None
     sentences: Sequence[str] = ()
 
@@ -170,13 +219,22 @@ def _make_counterexample_replayer(header: Header, limits: Limits, node: str | No
     model = scenario.model()
     way = recorded.take(model, numbers, limits)
 
-    def make(comparison: Comparison) -> None:
-        comparison.have_descriptions = model.record is None
-        recorded.write(comparison, header.source, scenario, model, way)
-        last = comparison.line
-        comparison.end()
-        misses = (misses_goal(find_refinement_map(name, model), model, [*way], limits) for name in scenario.refines)
-        if not reproduced.violates(model, way, limits) and not any(misses):
+    def make(comparison: Comparison) -> AnyFinding | None:
+        last = _compare_path(comparison, scenario, model, way)
+        if _has_custom_mapping(header):
+            return None
+        finding = reproduced.find_violation(model, way, scenario.refines, limits)
+        if finding is None:
             raise ReplayMismatch(last, "property", "a violation after this step", "none")
+        return finding
 
     return Replayer(make, len(way), recorded.describe_steps(model, way))
+
+
+def _compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:
+    """Compare the events of a path with the recorded ones, and return the line of the last."""
+    comparison.have_descriptions = model.record is None
+    recorded.write(comparison, "", scenario, model, way)
+    last = comparison.line
+    comparison.end()
+    return last

@@ -1,6 +1,6 @@
 """Decides for `kubeproof replay` whether a saved counterexample still reproduces.
 
-Its steps must have the recorded structure, and they must still violate a property (`violates`). Comparing the text is not
+Its steps must have the recorded structure, and they must still violate a property (`find_violation`). Comparing the text is not
 enough for that: a model without events of its own records states and messages as sentences for people, which a later version
 may word differently. `adopt_wording` hides such changes from the comparison.
 """
@@ -16,10 +16,15 @@ import msgspec
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.fairness import is_fair
 from kubeproof.conformance.explore.plain import GlobalState
-from kubeproof.conformance.explore.system import Eventually, Model, Recoverable, list_budget_names
+from kubeproof.conformance.explore.system import DEADLOCK, Eventually, Model, Property, Recoverable, list_budget_names
+from kubeproof.conformance.refinement.goals import list_theorems
+from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.verdict import format_step_count
+from kubeproof.conformance.scenarios.goals import find_missed_goal
 from kubeproof.conformance.scenarios.recorded import SENTENCE, Way
+from kubeproof.conformance.scenarios.refine import find_refinement_map
 
 NUMBER = re.compile(r"\d+")
 
@@ -61,17 +66,35 @@ def _reword_text(old: object, new: str) -> object:
     return new if isinstance(old, str) and NUMBER.sub("0", old) != NUMBER.sub("0", new) else old
 
 
-def violates(model: Model, way: Way, limits: Limits) -> bool:
-    """Return whether a path is a counterexample to some property of the model. Raises LimitReached."""
+def find_violation(model: Model, way: Way, refines: Sequence[str], limits: Limits) -> AnyFinding | None:
+    """Return what a path violates: a property of the model, or a goal of a specification. Raises LimitReached."""
+    for name in refines:
+        mapping = find_refinement_map(name, model)
+        if goal := find_missed_goal(mapping, model, [*way], limits):
+            return _make_finding(model, way, goal, list_theorems(mapping)[goal].sentence)
+    if violated := _find_violated_property(model, way, limits):
+        return _make_finding(model, way, violated.id, violated.sentence)
+    return None
+
+
+def _make_finding(model: Model, way: Way, id_: str, sentence: str) -> AnyFinding:
+    finding: AnyFinding = Finding(id_, f"{sentence} Violated after {format_step_count(len(way))}.")
+    if prevention := model.preventions.get(id_):
+        return finding._replace(advice=f"prevented by: {prevention}")
+    return finding
+
+
+def _find_violated_property(model: Model, way: Way, limits: Limits) -> Property | Eventually | Recoverable | None:
     states = [plain.make_initial_state(model), *(state for _, state in way)]
     last = states[-1]
-    if plain.find_violated_invariant(model, last) is not None:
-        return True
+    if invariant := plain.find_violated_invariant(model, last):
+        return invariant
     if model.may_end is not None and not any(plain.generate_all_successors(model, last)) and not model.may_end(*last.locals):
-        return True  # This is a deadlock.
-    if any(_never_reaches(model, liveness, states) for liveness in model.eventually):
-        return True
-    return any(_cannot_reach(model, recovery, last, limits) for recovery in model.recoverable)
+        return DEADLOCK
+    for liveness in model.eventually:
+        if _never_reaches(model, liveness, states):
+            return liveness
+    return next((recovery for recovery in model.recoverable if _cannot_reach(model, recovery, last, limits)), None)
 
 
 def _never_reaches(model: Model, wanted: Eventually, states: Sequence[GlobalState]) -> bool:

@@ -82,6 +82,19 @@ def find_lasso(spec: Specification, theorem: Theorem, script: Script, limit_s: f
     return lasso if repeats else None
 
 
+def is_counterexample(spec: Specification, theorem: Theorem, lasso: Lasso, sizes: Mapping[str, int], limit_s: float) -> bool:
+    """Return whether a given lasso is admissible, can repeat for ever, and misses the goal. Raises TimeoutError."""
+    actions = [spec.actions[step.action] for step in lasso.run.steps]
+    clauses = [*_list_clauses(spec, theorem, actions, lasso.stem, lasso.run.initial.universes)]
+    try:
+        _validate(spec, lasso, clauses + _miss_goal(theorem, lasso.stem, len(actions)))
+    except ReadersDisagree:
+        return False
+    if not list_growing(lasso):
+        return True
+    return any(_repeats(spec, theorem, lasso, sizes, True, shift, limit_s) for shift in _list_shifts(lasso))
+
+
 def _list_shifts(lasso: Lasso) -> list[Any]:
     """Return by how much real arguments may grow in a round: not at all if they are durations, like a clock if they are times."""
     if not any(each.sort is Real for step in lasso.run.steps[lasso.stem :] for each in step.arguments):

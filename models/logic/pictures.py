@@ -7,7 +7,7 @@ from itertools import product
 from typing import Any
 
 from kubeproof.models.logic.counterexamples import Counterexample
-from kubeproof.models.logic.formulas import Function, Relation, name_of
+from kubeproof.models.logic.formulas import Function, Relation, Symbol, name_of
 from kubeproof.models.logic.lassos import Lasso, list_growing
 from kubeproof.models.logic.obligations import FINITENESS, FOLLOWS, INITIALLY
 from kubeproof.models.logic.satisfiable import Run
@@ -74,12 +74,17 @@ def changes(spec: Specification, before: Structure, after: Structure) -> Iterato
             yield from (f"~ {mark}{symbol.name}{_tuple(at)} = {each}, was {was[at]}" for at, each in values if was[at] != each)
 
 
+def name_value(symbol: Symbol, at: tuple[Any, ...]) -> str:
+    """Return the name of a symbol's value for some arguments."""
+    return f"{symbol.name}{_tuple(at)}"
+
+
 def list_values(spec: Specification, state: Structure) -> dict[str, bool | str]:
     """Return the value of every symbol for all its arguments, under names such as `holds(c1)`."""
     values: dict[str, bool | str] = {}
     for symbol in spec.symbols:
         for at in product(*(state.universes[sort] for sort in symbol.sorts)):
-            name = f"{symbol.name}{_tuple(at)}"
+            name = name_value(symbol, at)
             if isinstance(symbol, Relation):
                 values[name] = at in state.true[symbol]
             elif isinstance(symbol, Function):

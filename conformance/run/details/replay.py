@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import UNSET, UnsetType
 
-from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.details.evidence import EvidenceDetails, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 
 
@@ -19,6 +19,8 @@ class ReplayDetails(EvidenceDetails):
     """The number of events that were reproduced."""
     steps: int | UnsetType | None = UNSET
     """The length of the counterexample; null for any other Run."""
+    reproduced: PropertyViolation | UnsetType = UNSET
+    """For a counterexample of `explore` or `prove`, the violation that has occurred again."""
     violations: list[ManifestViolation] | UnsetType = UNSET
     """For a Run of `manifests`, the reproduced violation."""
     field: str | UnsetType = UNSET
