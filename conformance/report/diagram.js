@@ -1,12 +1,15 @@
 // Space-time diagrams: a lane for each actor, events from left to right. Only the visible part is drawn, so that long Runs stay fast.
 "use strict";
-const STEP_MIN = 14, STEP_MAX = 64, LANE = 46, TOP = 22, NAMES_MIN = 86, LETTER = 7.3;
+const STEP_MIN = 44, STEP_MAX = 120, LANE = 62, TOP = 22, NAMES_MIN = 86, LETTER = 7.3, LABEL_LETTER = 6.1;
 
 function diagram(place) {
   const run = JSON.parse(place.querySelector("script").textContent);
   const { actors, events, arrows, phases } = run;
   const texts = events.map((event) => JSON.stringify([actors[event.actor], event.action, event.sentence, event.args, event.message, event.states]).toLowerCase());
   const shownBy = actors.map((name) => events.flatMap((event, number) => (Object.hasOwn(event.states, name) ? [number] : [])));
+  const links = [...place.closest(".drawn").querySelectorAll(".evidence button")];
+  const eventOf = ({ dataset }) => (dataset.step ? Number(dataset.step) : events.findIndex((event) => event.line === Number(dataset.line)));
+  const targets = links.map(eventOf);
   let now = run.violation ?? 0, wanted = "";
 
   const bar = element("div", { class: "bar" }), lanes = element("div", { class: "lanes" }), below = element("div", { class: "now-shown", "aria-live": "polite" });
@@ -22,15 +25,15 @@ function diagram(place) {
   const fit = () => {
     const longest = Math.max(...actors.map((name) => name.length));
     names = Math.max(NAMES_MIN, Math.min(longest * LETTER + 12, lanes.clientWidth / 4));
-    spacing = Math.max(STEP_MIN, Math.min(STEP_MAX, (lanes.clientWidth - names - 10) / events.length));
-    all.style.width = `${names + events.length * spacing + 10}px`;
+    spacing = Math.max(STEP_MIN, Math.min(STEP_MAX, (lanes.clientWidth - names - 30) / events.length));
+    all.style.width = `${names + events.length * spacing + 30}px`;
     draw();
   };
   const picture = svg("svg", { height, role: "img", "aria-label": "space-time diagram" });
   all.append(picture); lanes.append(all); place.append(bar, lanes, below);
 
   const matches = (number) => !wanted || texts[number].includes(wanted);
-  const x = (number) => names + number * spacing - lanes.scrollLeft + spacing / 2, y = (actor) => TOP + actor * LANE + LANE / 2;
+  const x = (number) => names + number * spacing - lanes.scrollLeft + spacing / 2, y = (actor) => TOP + actor * LANE + 27;
 
   function draw() {
     const visible = lanes.clientWidth, first = Math.max(0, Math.floor((lanes.scrollLeft - names) / spacing)), last = Math.min(events.length, first + Math.ceil((visible + names) / spacing) + 1);
@@ -41,10 +44,10 @@ function diagram(place) {
       const left = Math.max(x(begin) - spacing / 2, names), right = Math.min(x(end) - spacing / 2, visible + 5), across = actor < 0;
       if (right <= left) continue;
       const isPause = kind === "paused";  // an actor may be paused while it leads
-      const box = svg("rect", { class: kind, x: left, width: right - left, y: across ? 16 : isPause ? y(actor) + 5 : y(actor) - LANE / 2 + 4, height: across ? height - 20 : isPause ? 14 : LANE - 8, rx: 3 });
+      const box = svg("rect", { class: kind, x: left, width: right - left, y: across ? 18 : isPause ? y(actor) - 7 : y(actor) - 24, height: across ? height - 20 : isPause ? 14 : LANE - 6, rx: 3 });
       box.append(svg("title", {}, `${kind} ${text}`)); parts.push(box);
-      const label = `${kind} ${text}`;
-      if (right - left > label.length * 7.5) parts.push(svg("text", { x: left + 4, y: across ? 12 : y(actor) + (isPause ? 16 : 15 - LANE / 2) }, label));
+      const label = [`${kind} ${text}`, kind].find((each) => right - left > each.length * 7.5);
+      if (label) parts.push(svg("text", { x: left + (isPause ? spacing / 2 + 10 : 4), y: across ? 12 : y(actor) + (isPause ? 4 : -11) }, label));
     }
     actors.forEach((_, actor) => parts.push(svg("line", { class: "lane", x1: names, x2: visible, y1: y(actor), y2: y(actor) })));
     for (const [begin, end, to, lost] of arrows) {
@@ -55,10 +58,14 @@ function diagram(place) {
     }
     for (let number = first; number < last; number++) {
       const state = `${number === now ? " now" : ""}${number === run.violation ? " wrong" : run.causes.includes(number) ? " cause" : ""}` || (matches(number) ? "" : " faded");
-      const dot = svg("circle", { class: `event${state}`, cx: x(number), cy: y(events[number].actor), r: 4, "data-event": number });
-      dot.append(svg("title", {}, `${actors[events[number].actor]}: ${events[number].action}`)); parts.push(dot);
-      const { action, actor } = events[number];
-      if (run.labelled && action.length * LETTER < spacing) parts.push(svg("text", { class: "label", x: x(number), y: y(actor) + 17 }, action));
+      const dot = svg("circle", { class: `event${state}`, cx: x(number), cy: y(events[number].actor), r: events[number].label ? 5 : 2.5, "data-event": number });
+      dot.append(svg("title", {}, events[number].sentence ?? `${actors[events[number].actor]}: ${events[number].action}`)); parts.push(dot);
+      const { label, actor } = events[number], fits = label.length * LABEL_LETTER < spacing;
+      // Neighbouring labels alternate between two lines, so that each has the width of two steps.
+      const hasNeighbour = [number - 1, number + 1].some((other) => events[other]?.actor === actor && events[other].label && (!fits || events[other].label.length * LABEL_LETTER >= spacing));
+      const text = shortened(label, Math.floor((number ? 2 * spacing - 2 : spacing) / LABEL_LETTER));
+      if (label) parts.push(svg("text", { class: "label", x: x(number), y: y(actor) + (hasNeighbour && number % 2 ? 29 : 18), "data-event": number }, text));
+      if (run.hasSteps) parts.push(svg("text", { class: "step", x: x(number), y: 15, "data-event": number }, String(run.first + number + 1)));
     }
     parts.push(svg("rect", { x: 0, y: 0, width: names, height, class: "margin" }));
     actors.forEach((name, actor) => {
@@ -72,7 +79,10 @@ function diagram(place) {
     now = Math.max(0, Math.min(events.length - 1, number));
     const left = names + now * spacing;
     if (left < lanes.scrollLeft + names + 20 || left > lanes.scrollLeft + lanes.clientWidth - 40) lanes.scrollLeft = left - lanes.clientWidth / 2;
-    position.textContent = `event ${run.first + now + 1} of ${run.ends ? "" : "the first "}${run.first + events.length}`;
+    const top = y(events[now].actor);
+    if (top < lanes.scrollTop + 20 || top > lanes.scrollTop + lanes.clientHeight - 20) lanes.scrollTop = top - lanes.clientHeight / 2;
+    position.textContent = `${run.hasSteps ? "step" : "event"} ${run.first + now + 1} of ${run.ends ? "" : "the first "}${run.first + events.length}`;
+    links.forEach((link, at) => link.classList.toggle("now", targets[at] === now));
     describe(); draw();
   }
 
@@ -83,9 +93,10 @@ function diagram(place) {
 
   function describe() {
     const event = events[now], what = element("div", { class: "what" });
-    what.append(element("b", {}, event.sentence ?? `${actors[event.actor]}: ${event.action}`), ` line ${event.line}${event.time === null ? "" : `, ${event.time} ms`} `);
+    what.append(element("b", {}, event.sentence ?? `${actors[event.actor]}: ${event.action}`), run.hasSteps ? " " : ` line ${event.line}${event.time === null ? "" : `, ${event.time} ms`} `);
     const parts = [event.args, event.message].filter(Boolean).map((part) => element("span", {}, `${JSON.stringify(part)} `));
-    if (event.sentence && parts.length) {  // without a sentence, the JSON is all that describes the event
+    if (!event.sentence && run.hasSteps && event.message) what.append(element("span", {}, String(event.message.body)));
+    if ((event.sentence || run.hasSteps) && parts.length) {  // otherwise the JSON is all that describes the event
       const raw = element("details", {});
       raw.open = below.querySelector("details")?.open ?? false;
       raw.append(element("summary", {}, "JSON"), ...parts);
@@ -96,12 +107,14 @@ function diagram(place) {
       return shown.length ? [stateOf(name, events[shown.at(-1)].states[name], events[shown.at(-2)]?.states[name], shown.at(-1) === now)] : [];
     });
     below.replaceChildren(what, ...states);
+    if (below.querySelector(".raft-log")) below.append(element("p", { class: "hint" }, "Logs are derived from the events so far. An entry has its term in the box and its index above, and is green once committed."));
   }
 
   function stateOf(name, state, before, isNew) {
-    const made = element("div", {}), fields = typeof state === "object" ? state : { "": state };
+    const made = element("div", {}), fields = state && typeof state === "object" ? state : { "": state };
     made.append(element("b", {}, name), " ");
     for (const [field, value] of Object.entries(fields)) {
+      if (field === "log" && Array.isArray(value) && value.every(Array.isArray)) { made.append(raftLog(value, fields.commit)); continue; }
       const text = `${field ? `${field} ` : ""}${typeof value === "string" && value ? value : JSON.stringify(value)}`;
       const old = typeof before === "object" ? before?.[field] : before;
       made.append(element(isNew && JSON.stringify(old) !== JSON.stringify(value) ? "mark" : "span", {}, text), " ");
@@ -118,13 +131,20 @@ function diagram(place) {
       v: () => run.violation !== null && select(run.violation), "/": () => filter.focus() }[key.key];
     if (act && !key.ctrlKey && !key.metaKey) { key.preventDefault(); act(); }
   };
-  for (const link of place.closest("section").querySelectorAll(".evidence button"))
-    link.onclick = () => {
-      const { step, line } = link.dataset, number = step ? Number(step) : events.findIndex((event) => event.line === Number(line));
-      if (number >= 0) { select(number); place.focus(); }
-    };
+  links.forEach((link, at) => { link.onclick = () => { if (targets[at] >= 0) { select(targets[at]); place.focus(); } }; });
   fit();
   select(now);
+}
+
+// The end of a log, drawn as in the Raft paper: a box with the term of each entry, under its index.
+function raftLog(entries, commit) {
+  const log = element("div", { class: "raft-log" }, entries.length ? `log${entries[0][0] > 1 ? " …" : ""}` : "log empty");
+  for (const [index, term] of entries) {
+    const entry = element("span", { class: index <= commit ? "committed" : "", title: `entry ${index} of term ${term ?? "unknown"}` });
+    entry.append(element("small", {}, String(index)), element("i", {}, `t${term ?? "?"}`));
+    log.append(entry);
+  }
+  return log;
 }
 
 // Names often differ only at their ends.

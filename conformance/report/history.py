@@ -18,6 +18,11 @@ from kubeproof.conformance.run.run import Event, Header, RunReader
 
 NETWORK = "network"
 FACTS = "raft-facts"
+RAFT_STEPS = "raft-steps"
+"""The system of a counterexample of Raft that is displayed with one event for each step."""
+SENTENCE = "sentence"
+LABEL = "short label"
+"""The arguments that describe an event for people. An empty label marks an event inside its actor."""
 EVENTS_MAX = 10_000
 """A page or a terminal shows so many events at most: those before the violation, or the first ones."""
 AFTER_VIOLATION = 100
@@ -79,7 +84,7 @@ class History:
             from kubeproof.conformance.systems.kubernetes.simulation.narration import describe_cluster_event
 
             return describe_cluster_event(event)
-        return str((event.args or {}).get("sentence") or "") or None
+        return str((event.args or {}).get(SENTENCE) or "") or None
 
     @property
     def describes_components(self) -> bool:
@@ -91,18 +96,18 @@ def read_history(path: str, violation: int | None = None, *, whole: bool = False
     """Read a Run. Of a long one only the part around the line `violation` is kept, unless `whole`. Raises InvalidInput."""
     reader: RunReader[Event] = RunReader(path)
     numbered = ((number, event) for line, block in reader.blocks() for number, event in enumerate(block, line) if event)
-    return _build_history(reader.header, numbered, violation, whole=whole)
+    return build_history(reader.header, numbered, violation, whole=whole)
 
 
 def read_facts(path: str, violation: int | None = None) -> History | None:
     """Read a file of `raft-facts` like a Run. Return None if it has no facts. Raises InvalidInput."""
     from kubeproof.conformance.systems.raft.facts.events import read_fact_events
 
-    history = _build_history(Header(system=FACTS), read_fact_events(path), violation, whole=False)
+    history = build_history(Header(system=FACTS), read_fact_events(path), violation, whole=False)
     return history if history.events else None
 
 
-def _build_history(header: Header, numbered: Iterable[tuple[int, Event]], violation: int | None, *, whole: bool) -> History:
+def build_history(header: Header, numbered: Iterable[tuple[int, Event]], violation: int | None, *, whole: bool) -> History:
     """Keep the first EVENTS_MAX events, or slide that window until it has passed the line `violation`."""
     history = History(header)
     events: deque[tuple[int, Event]] = deque()
@@ -123,6 +128,12 @@ def _build_history(header: Header, numbered: Iterable[tuple[int, Event]], violat
     return history
 
 
+def _get_list(args: Mapping[str, Any] | None, name: str) -> list[Any]:
+    """Return an argument if it is a list. A Run is also displayed if its checker has rejected it."""
+    value = (args or {}).get(name)
+    return value if isinstance(value, list) else []
+
+
 # ---- messages
 
 
@@ -132,13 +143,13 @@ def _match_messages(history: History) -> Iterator[Arrow]:
     for number, event in enumerate(history.events):
         message = event.message
         if history.describes_components:  # Such a step lists what it sends as "receiver: body".
-            for text in (event.args or {}).get("sends", ()):
-                to, _, body = text.partition(": ")
+            for text in _get_list(event.args, "sends"):
+                to, _, body = str(text).partition(": ")
                 in_flight[to, body].append(number)
         if message is None:
             continue
         if history.describes_components:
-            key: Hashable = (event.actor, message.get("body"))
+            key: Hashable = (event.actor, str(message.get("body")))
         else:
             key = msgspec.json.encode(message, order="deterministic")
         if event.action in ("send", "duplicate"):
@@ -170,7 +181,7 @@ def _find_phases(history: History) -> Iterator[Phase]:
 def _list_current_phases(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]:
     """Yield each actor whose phases an event determines, with the label of each kind of phase that it is now in."""
     if event.action in ("partition", "heal"):
-        groups = " | ".join(" ".join(group) for group in (event.args or {}).get("groups", ()))
+        groups = " | ".join(" ".join(map(str, group)) for group in _get_list(event.args, "groups") if isinstance(group, list))
         yield "", {"partition": groups} if event.action == "partition" else {}
     elif event.action == "crash":
         yield event.actor, {"down": ""}

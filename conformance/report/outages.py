@@ -1,17 +1,16 @@
-"""Lays out the results of `kubeproof failover`: one table of failures by outages, the text below it, and timelines."""
+"""Lays out the results of `kubeproof failover`: one table of failures by outages, and the text below it."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from math import ceil
-from typing import NamedTuple
 
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.results import format_result, format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.decision import Account, account_for, decide
-from kubeproof.conformance.run.details.failover import FailoverDetails, Outage, OutageTimes
+from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -33,15 +32,10 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
     rows = list_rows(results)
     if not rows:
         return others
-    account = Account()
-    for result in results:
-        account.extend(account_for(result, result.subject))
-    verdict = decide(account).verdict
+    verdict, outcome = summarize_cluster(results)
     seconds = sum(result.seconds for result in results)
     figures = f"{format_count(len(rows), 'failure')}, Kubernetes {rows[0].release}, {seconds:.2f} s"
-    heading = f"{results[0].subject}  ({figures})"
-    if names := dict.fromkeys(name for row in rows for name, own in (row.properties or {}).items() if own is verdict):
-        heading += f"  {OUTCOMES[verdict]}: {', '.join(names)}"
+    heading = f"{results[0].subject}  ({figures})  {outcome}".rstrip()
     # No cell stands for these, such as a required property that was not checked.
     unchecked = dict.fromkeys(
         gap.reason for result in results if list_rows([result]) for gap in result.gaps if gap.kind is GapKind.UNCHECKED
@@ -50,28 +44,50 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
+def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
+    """Return the verdict on all failures of a cluster, and the limits that have that verdict."""
+    account = Account()
+    for result in results:
+        account.extend(account_for(result, result.subject))
+    verdict = decide(account).verdict
+    names = dict.fromkeys(name for row in list_rows(results) for name, own in (row.properties or {}).items() if own is verdict)
+    return verdict, f"{OUTCOMES[verdict]}: {', '.join(names)}" if names else ""
+
+
 def list_rows(results: Iterable[Result]) -> list[FailoverDetails]:
     """Return the failures that were checked."""
     return [result.details for result in results if isinstance(result.details, FailoverDetails)]
 
 
 def tabulate_outages(rows: Sequence[FailoverDetails]) -> list[list[str]]:
-    """Return the table with its heads. Of many workloads, those that fare alike share a column, which has the longest time."""
+    """Return the table with its heads."""
+    columns = choose_columns(rows)
+    return [["failure", *columns], *[[row.failure, *[format_cell(row, names) for names in columns.values()]] for row in rows]]
+
+
+def choose_columns(rows: Sequence[FailoverDetails]) -> dict[str, list[str]]:
+    """Return the measures under each head. Of many workloads, those that fare alike share a column."""
     workloads = [name for name in rows[0].times if name not in HEADS]
     groups: dict[object, list[str]] = {}
     for name in workloads:
         fate = tuple((row.times[name].worst is None, _mark(row, name)) for row in rows)
         groups.setdefault(fate if len(workloads) > WORKLOAD_COLUMNS_MAX else name, []).append(name)
     columns = {head: [name] for name, head in HEADS.items()}
-    columns |= {f"all pods of {_name_some(names, 1)}": names for names in groups.values()}
-    return [["failure", *columns], *[[row.failure, *[_format_cell(row, names) for names in columns.values()]] for row in rows]]
+    return columns | {f"all pods of {_name_some(names, 1)}": names for names in groups.values()}
+
+
+def find_excess(row: FailoverDetails, name: str) -> Verdict | None:
+    """Return the verdict of a measure that does not keep its limit."""
+    return next((excess.verdict for excess in row.excesses if name in excess.measures), None)
 
 
 def _mark(row: FailoverDetails, name: str) -> str:
-    return next((MARKS[excess.verdict] for excess in row.excesses if name in excess.measures), "")
+    verdict = find_excess(row, name)
+    return MARKS[verdict] if verdict else ""
 
 
-def _format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
+def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
+    """Return the longest time of some measures, with its mark."""
     name = max(names, key=lambda name: row.times[name].worst or 0)
     return format_times(row.times[name]) + _mark(row, name)
 
@@ -150,28 +166,3 @@ def explain_row(row: FailoverDetails, *, verbose: bool) -> Iterator[str]:
 def _name_some(names: Sequence[str], most: int) -> str:
     text = "; ".join(names[:most])
     return f"{text} and {format_count(len(names) - most, 'other')}" if len(names) > most else text
-
-
-class Lane(NamedTuple):
-    """A row of a timeline. Each bar has a style, a left edge and a width, in percent."""
-
-    name: str
-    times: str
-    bars: list[tuple[str, float, float]]
-
-
-def draw_outages(row: FailoverDetails) -> tuple[list[Lane], list[int]]:
-    """Return the timeline of a failure, and the seconds at each fifth of its axis."""
-    last = max((outage.end or outage.start for times in row.times.values() for outage in times.possible), default=0.0)
-    step = 5 * max(1, ceil(last / 24))  # So the axis is longer than any bar that ends.
-    span = 5 * step
-
-    def draw(style: str, outage: Outage) -> tuple[str, float, float]:
-        end = span if outage.end is None else outage.end
-        return "never" if outage.end is None else style, 100 * outage.start / span, 100 * (end - outage.start) / span
-
-    lanes = []
-    for name, times in row.times.items():
-        bars = [draw("possible", outage) for outage in times.possible] + [draw("simulated", outage) for outage in times.simulated]
-        lanes.append(Lane(HEADS.get(name, name), _format_cell(row, [name]), bars))
-    return lanes, [*range(0, span, step)]

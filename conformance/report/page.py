@@ -8,9 +8,8 @@ specification at the end. This module prepares the data; the markup is in page.h
 from __future__ import annotations
 
 import json
-import os
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from shlex import quote
@@ -20,22 +19,23 @@ import msgspec
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from msgspec import UNSET, structs
 
-from kubeproof.conformance.report import outages
+from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.apiserver import format_guarantees
 from kubeproof.conformance.report.components import tabulate_faults
 from kubeproof.conformance.report.fields import (
-    get_counterexample,
     get_evidence,
+    get_incident,
     get_line,
     get_replay_command,
-    get_run,
     get_violations,
 )
 from kubeproof.conformance.report.hazards import list_reachable_hazards, summarize_hazards
-from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
+from kubeproof.conformance.report.lines import select_brief
+from kubeproof.conformance.report.opening import get_field_label, list_opening_sentences
+from kubeproof.conformance.report.pictures import Picture, draw_result, draw_run
 from kubeproof.conformance.report.placement import format_table
-from kubeproof.conformance.report.results import format_title, format_write_diff, get_field_label, sort_evidence_by_time
-from kubeproof.conformance.report.sequence import Diagram, draw_sequence
+from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
+from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
 from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.report.timing import format_failures
@@ -52,10 +52,10 @@ from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
-from kubeproof.conformance.run.verdict import SEVERITY, Details, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import SEVERITY, Details, Result, Verdict
 
 FOLDER = Path(__file__).parent
-HIDDEN = {"diff", "counterexample", "replay", "run", "line", "covered", "violation", "outage_survived", "failure"}
+HIDDEN = {"diff", "counterexample", "replay", "run", "line", "covered", "violation", "outage_survived", "failure", "prevention"}
 """Details that have a place of their own on the page."""
 IN_MESSAGE = {"event", "accepted", "node", "reason", "field", "expected", "seen"}
 """Details of a rejected event, which the message says."""
@@ -69,12 +69,18 @@ class Section(NamedTuple):
     result: Result
     figures: Mapping[str, object]
     evidence: Sequence[Evidence]
-    history: str
-    """The diagram's data as JSON; "" without a diagram."""
-    source: str
-    """The Run that the diagram shows."""
-    sequence: Diagram | None = None
-    """What is drawn instead for a Run of a failover."""
+    picture: Picture
+
+    @property
+    def opening(self) -> list[str]:
+        """The sentences with which the terminal opens, after the one that says what was checked."""
+        _, *sentences = list_opening_sentences(self.result)
+        details = self.result.details
+        if incident := get_incident(self.result):
+            return [*incident.summary, *sentences]
+        if isinstance(details, BugDetails) and details.story:
+            return [*sentences, f"With the bug: {details.violation}"]
+        return [summarize_hazards(self.result), *sentences]
 
     @property
     def violations(self) -> Sequence[PropertyViolation]:
@@ -90,15 +96,17 @@ class Section(NamedTuple):
 class Proofs(NamedTuple):
     """The listed proofs and mutants, by specification and name."""
 
-    specs: list[str]
-    properties: list[str]
-    results: Mapping[tuple[str, str], Result]
+    specs: Mapping[str, list[tuple[str, Result]]]
+    exceptions: Mapping[str, Result]
     graphs: Mapping[str, list[str]]
+    summary: list[str]
+    """What all proofs amount to, such as the theorem."""
+    colour: str
 
 
 def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the page."""
-    proofs = [result for result in results if _is_listed_proof(result)]
+    proofs = [result for result in results if result.kind in ("proof", "mutant")]
     others = [complete_incident(result) for result in results if not _is_listed_proof(result)]
     others.sort(key=lambda result: -SEVERITY[result.verdict])
     page = _load_template().render(results=results, sections=[*map(_build_section, others)], proofs=_index_proofs(proofs))
@@ -117,7 +125,6 @@ def _load_template() -> Any:
     environment = Environment(loader=FileSystemLoader(FOLDER), autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     # Templates test the type of details before they read a field: `details is CheckDetails`.
     for type_ in (
-        BugDetails,
         CampaignDetails,
         CheckDetails,
         ComponentDetails,
@@ -130,6 +137,7 @@ def _load_template() -> Any:
     environment.globals |= {
         "as_json": _embed_json,
         "bars": _lay_out_operations,
+        "brief": _select_brief,
         "counted": format_property_counts,
         "counts": _count_verdicts,
         "figure": _format_figure,
@@ -140,11 +148,12 @@ def _load_template() -> Any:
         "label_of": get_field_label,
         "legend_of": format_legend,
         "levels": _scale_levels,
+        "outage_charts": outage_charts,
         "outages": outages,
         "quote": quote,
         "reachable": _name_reachable_hazards,
+        "sentences": list_opening_sentences,
         "shown": _label_verdict,
-        "summary_of": summarize_hazards,
         "tabulate_faults": tabulate_faults,
         "text": _format_text_block,
         "time_axis": _embed_time_axis,
@@ -155,30 +164,23 @@ def _load_template() -> Any:
 
 
 def _build_section(result: Result) -> Section:
-    """Return the section of a result, with a diagram if there is a Run or a single file of Raft facts."""
-    details = result.details
+    """Return the section of a result."""
+    figures = _select_figures(result.details)
+    if _list_incidents(result):  # They have their own evidence and pictures.
+        return Section(result, figures, (), Picture())
     evidence = sort_evidence_by_time(get_evidence(result), result)
-    figures = _select_figures(details)
-    if result.kind == "proof":  # a run of a specification, which has no actors
-        return Section(result, {}, evidence, "", "")
-    if _list_incidents(result):  # they have their own evidence and pictures
-        return Section(result, figures, (), "", "")
-    format_ = details.format if isinstance(details, CheckDetails) else None
-    # Merged files have no common order of lines, and a pipe cannot be read again.
-    has_facts = format_ == FACTS and result.subject != "-" and os.path.isfile(result.subject)
-    checked_file = result.subject if has_facts or format_ == "run" else ""
-    path = get_run(result) or checked_file
-    line = get_line(result)
-    causes = [item.line for item in evidence if item.file == path]
-    if has_facts and causes:
-        line = causes[-1]
-    history = _read(path, line, has_facts=has_facts) if path else None
-    if history and (sequence := draw_sequence(history)):
-        return Section(result, figures, evidence, "", path, sequence)
-    if history and get_counterexample(result):
-        line = history.lines[-1]
-    data = "" if history is None else _embed_json(_build_diagram_data(history, line, causes))
-    return Section(result, figures, evidence, data, path)
+    if isinstance(result.details, BugDetails):
+        evidence = _cite_steps(result.details.story)
+    return Section(result, figures, evidence, draw_result(result, evidence))
+
+
+def _cite_steps(steps: Iterable[str]) -> list[Evidence]:
+    return [Evidence(None, None, step) for step in steps]
+
+
+def _select_brief(lines: Iterable[str]) -> list[str]:
+    """Return the lines that the terminal prints by default."""
+    return [*select_brief(lines, Counter())]
 
 
 def _select_figures(details: Details) -> dict[str, object]:
@@ -197,56 +199,17 @@ def _list_incidents(result: Result) -> list[ManifestViolation]:
     return [violation for violation in get_violations(result) if isinstance(violation, ManifestViolation)]
 
 
-def _draw_hazards(result: Result) -> list[tuple[ExploredHazard, Diagram | None, str]]:
-    """Return each reachable hazard with its sequence diagram, or else the data of a space-time diagram at its last step."""
-    found = []
+def _draw_hazards(result: Result) -> Iterator[tuple[ExploredHazard, Picture, list[Evidence]]]:
+    """Yield each reachable hazard with its picture and its steps."""
     for hazard in list_reachable_hazards(result):
-        run = _read(hazard.run, None) if hazard.run else None
-        sequence = draw_sequence(run) if run else None
-        data = _embed_json(_build_diagram_data(run, run.lines[-1])) if run and run.lines and not sequence else ""
-        found.append((hazard, sequence, data))
-    return found
+        steps = _cite_steps(hazard.steps or ())
+        picture = draw_run(hazard.run, steps, is_fresh=True) if hazard.run else Picture()
+        yield hazard, picture, steps
 
 
 def _name_reachable_hazards(results: Iterable[Result]) -> list[str]:
     """Return the names of the hazards that any of the results has reached."""
     return [*dict.fromkeys(hazard.id for result in results for hazard in list_reachable_hazards(result))]
-
-
-def _read(path: str, line: int | None, *, has_facts: bool = False) -> History | None:
-    try:
-        return read_facts(path, line) if has_facts else read_history(path, line)
-    except InvalidInput:  # the result says what is wrong with the file
-        return None
-
-
-def _build_diagram_data(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
-    """Return a space-time diagram as the JSON that diagram.js reads. `causes` are the lines of the evidence."""
-    actors = history.actors
-    lane_of = {actor: number for number, actor in enumerate(actors)}
-    return {
-        "actors": actors,
-        "first": history.first,
-        "ends": history.is_whole,
-        "violation": history.lines.index(violation) if violation in history.lines else None,
-        "causes": [number for number, line in enumerate(history.lines) if line in causes],
-        "labelled": history.header.system == FACTS,
-        "events": [
-            {
-                "actor": lane_of[event.actor],
-                "action": event.action,
-                "sentence": history.sentence(event),
-                "line": line,
-                "time": event.time_ms,
-                "args": event.args,
-                "message": event.message,
-                "states": dict(history.state_after(event)),
-            }
-            for line, event in zip(history.lines, history.events, strict=True)
-        ],
-        "arrows": [(begin, end, lane_of[to or history.events[end].actor], lost) for begin, end, to, lost in history.arrows],
-        "phases": [(lane_of.get(actor, -1), *others) for actor, *others in history.phases],
-    }
 
 
 def _format_figure(value: object) -> str:
@@ -262,6 +225,8 @@ def _label_verdict(result: Result) -> tuple[str, str]:
     """Return a verdict in words, and the verdict whose colour it gets. A hazard is a warning, and a violated mutant a success."""
     if result.verdict is Verdict.HOLDS and list_reachable_hazards(result):
         return "holds with hazards", "unknown"
+    if is_exception(result):
+        return "exception", "unknown"
     is_expected = isinstance(result.details, MutantDetails) and result.details.expected is result.verdict
     return (f"{result.verdict.value} as expected", "holds") if is_expected else (result.verdict.value, result.verdict.value)
 
@@ -313,16 +278,25 @@ def _lay_out_operations(result: Result) -> tuple[list[str], list[Bar], int]:
     return processes, found, len(times)
 
 
-def _index_proofs(proofs: Iterable[Result]) -> Proofs:
+def _index_proofs(proofs: Sequence[Result]) -> Proofs:
     """Index proofs and mutants. Their subjects have the form "SPEC NAME"."""
-    found = {}
+    specs: dict[str, list[tuple[str, Result]]] = {}
+    exceptions = {}
     graphs = {}
-    for result in proofs:
+    for result in filter(_is_listed_proof, proofs):
         spec = result.details.spec if isinstance(result.details, SolverDetails) else None
-        found[str(spec), result.subject.partition(" ")[2] or result.subject] = result
+        name = result.subject.partition(" ")[2] or result.subject
+        if is_exception(result):
+            exceptions[name] = result
+        else:
+            specs.setdefault(spec or "", []).append((name, result))
         if isinstance(result.details, ProofDetails) and result.details.graph:
-            graphs[str(spec)] = result.details.graph
-    return Proofs([*dict.fromkeys(spec for spec, _ in found)], [*dict.fromkeys(name for _, name in found)], found, graphs)
+            graphs[spec or ""] = result.details.graph
+    summary = []
+    for kind in ("proof", "mutant"):
+        summary += _select_brief(summarize_proofs([result for result in proofs if result.kind == kind], explain=False))
+    has_passed = all(is_exception(result) or _label_verdict(result)[1] == "holds" for result in proofs)
+    return Proofs(specs, exceptions, graphs, summary, "holds" if has_passed else "unknown")
 
 
 def _format_text_block(result: Result) -> str:

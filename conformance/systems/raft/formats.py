@@ -25,7 +25,7 @@ RULES = ("raft", "etcd")
 """The rule sets for a Run: only the Raft paper and thesis, or also the particular behaviour of etcd-io/raft."""
 
 
-def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, rules: str | None = None) -> tuple[Reader, Checker]:
+def open_run(path: str, blocks: Iterator[bytes], _limits: Limits, rules: str | None = None) -> tuple[Reader, Checker]:
     """Open a Run with the requested rules, or else those of its header. By default only the reference must follow etcd's."""
     from kubeproof.conformance.systems.raft.trace import RaftChecker, raft_events
 
@@ -87,7 +87,7 @@ def is_raft_facts_line(line: bytes) -> bool:
 
 
 FORMATS = (
-    make_run_format("raft", _open_run)._replace(open_by_rules={name: partial(_open_run, rules=name) for name in RULES}),
+    make_run_format("raft", open_run)._replace(open_by_rules={name: partial(open_run, rules=name) for name in RULES}),
     Format("etcd-raft", _is_etcd_trace_line, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
     Format(
         "raft-facts",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from collections.abc import Callable, Iterator
 from io import BytesIO
@@ -13,11 +14,15 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.proofs.chain import list_links
 from kubeproof.conformance.report import write_report
+from kubeproof.conformance.report.outages import HEADS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.placement import place
+from kubeproof.models import catalogue
+from kubeproof.models.end_to_end import EXCEPTIONS
 from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 pytestmark = pytest.mark.long
@@ -61,7 +66,7 @@ def test_a_violated_run(browser: object, tmp_path: Path, scheme: str, width: int
     result = check_file(str(ROOT / "traces/bad-vote-not-stored.ndjson"), None, Limits())
     page, errors = opened(browser, write(tmp_path / "page.html", result), scheme, width)
     assert "event 76 of 76" in page.inner_text(".bar")
-    assert "become_follower line 77" in page.inner_text(".what")
+    assert re.search(r"becomes follower in term \d+ line 77", page.inner_text(".what"))
     page.click(".evidence button >> nth=0")
     assert "line 61" in page.inner_text(".what")
     page.keyboard.press("ArrowRight")
@@ -161,7 +166,7 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "texts"),
     [
-        (["bugs", "controller-stale-leader"], ["With the bug: ", "<li>1. ", "states <b>"]),
+        (["bugs", "controller-stale-leader"], ["With the bug: ", 'data-step="0">1. ', "states <b>"]),
         (["failover-time"], ["slow API server        0 to 11.8 s", "shorter than 8 s"]),
     ],
 )
@@ -305,3 +310,82 @@ def test_the_notes_of_an_operator_appear_once(tmp_path: Path) -> None:
     details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks")}
     result = Result("plan", "operator", Verdict.HOLDS, details={**details, "covered": "", "notes": ["a note"]})
     assert write(tmp_path / "page.html", result).read_text().count("a note") == 1
+
+
+def open_command(browser: object, folder: Path, *arguments: object, width: int = 1280) -> tuple[object, list[str], str]:
+    done = CliRunner().invoke(cli, [*map(str, arguments), "--report", str(folder / "page.html")], catch_exceptions=False)
+    return *opened(browser, folder / "page.html", width=width), done.stdout
+
+
+def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(browser: object, tmp_path: Path) -> None:
+    page, errors, printed = open_command(browser, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
+    sentences = page.locator("h2 + .hint, .opening p").all_inner_texts()
+    assert [sentence in printed for sentence in sentences] == [True] * 3
+    assert not re.search("resumed|terminal|generated", page.inner_text("body"))
+    assert "data-web-1 Terminating" in page.inner_text(".state:visible .is-new")
+    page.click(".evidence button >> nth=1")
+    stale, _, stored = page.inner_text(".state:visible").partition("Stored objects")
+    assert "StatefulSet web replicas 1" in stale
+    assert "StatefulSet web replicas 2" in stored
+    assert "data-web-1" not in stored
+    page.click(".sequence >> text=creates pod web-1")
+    assert "Pod web-1 Pending" in page.inner_text(".state:visible")
+    page.keyboard.press("ArrowRight")
+    assert "Pod web-1 deleted" in page.inner_text(".state:visible")
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    assert errors == []
+
+
+def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(browser: object, tmp_path: Path) -> None:
+    page, errors, printed = open_command(browser, tmp_path, "explore", "raft-vote-for-shorter-log", "--jobs", 1, "--json")
+    assert [page.locator(f".lanes {name}").count() for name in (".event", ".label", ".step")] == [13] * 3
+    assert sorted(page.locator(".raft-log i").all_inner_texts()) == ["t1", "t1", "t2"]
+    page.click(".evidence button >> nth=3")
+    assert page.inner_text(".what b") in page.inner_text(".evidence .now")
+    assert errors == []
+
+    page, errors, _ = open_command(browser, tmp_path, "report", json.loads(printed)["counterexample"])
+    assert page.locator(".raft-log .committed i").all_inner_texts() == ["t1", "t1"]
+    assert "log empty" in page.inner_text(".now-shown")
+    assert str(2**64 - 1) not in page.content()
+    assert errors == []
+
+
+@pytest.mark.parametrize(("terms", "got"), [([], "an empty log"), ([1], "a log that ends at entry 1")])
+def test_facts_show_the_log_that_lacks_an_entry(browser: object, tmp_path: Path, terms: list[int], got: str) -> None:
+    facts = [("abc", {"fact": "start", "voters": [*"abc"]})]
+    facts += [("abc", {"fact": "vote", "term": 1, "vote": "a"}), ("a", {"fact": "role", "role": "leader"})]
+    facts += [("ab", {"fact": "append", "index": 1, "entries": [{"term": 1}] * 2}), ("a", {"fact": "commit", "index": 2})]
+    facts += [("c", {"fact": "append", "index": 1, "entries": [{"term": term}]}) for term in terms]
+    facts += [("cb", {"fact": "vote", "term": 2, "vote": "c"}), ("c", {"fact": "role", "role": "leader"})]
+    (tmp_path / "log").write_text("".join(json.dumps({"node": node, **fact}) + "\n" for nodes, fact in facts for node in nodes))
+    page, errors, _ = open_command(browser, tmp_path, "check", tmp_path / "log")
+    assert f"expected entry 2 of term 1, got {got}" in page.inner_text(".opening")
+    assert [log.locator("i").count() for log in page.locator(".raft-log").all()] == [2, 2, len(terms)]
+    assert errors == []
+
+
+def test_the_bars_of_outages_agree_with_the_table(browser: object, tmp_path: Path) -> None:
+    gaps = [{"start": 0, "end": 10}, {"start": 20, "end": 36}]
+    times = {"typical": 16, "worst": 32, "cause": "", "possible": [{"start": 0, "end": 32}], "simulated": gaps}
+    details = {name: [] for name in ("notes", "hazards", "assumptions_made", "not_modelled")}
+    details |= {"failure": "upgrade!", "release": "1.36", "times": dict.fromkeys(HEADS, times)}
+    details["excesses"] = [{"property": "api-writes", "verdict": "unknown", "measures": ["api-writes"], "cause": "slow"}]
+    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "failover", Verdict.UNKNOWN, details=details)))
+    assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 (32) ?"]
+    typical, bound = (page.locator(f".outages .{name}").first.bounding_box() for name in ("simulated", "possible"))
+    assert (typical["x"], 2 * typical["width"]) == pytest.approx((bound["x"], bound["width"]), abs=2)
+    assert "2 gaps, 26 s in all" in page.inner_text(".outages >> nth=1")
+    assert errors == []
+
+
+@pytest.mark.parametrize("verdict", [Verdict.HOLDS, Verdict.UNKNOWN])
+def test_the_theorem_needs_its_links_and_its_exceptions_are_not_green(tmp_path: Path, verdict: Verdict) -> None:
+    theorem = catalogue.load(catalogue.THEOREM)
+    results = [Result(f"{link.name} link", "proof", verdict, details={"spec": link.name}) for link in list_links(theorem)]
+    for name in EXCEPTIONS:
+        details = {"spec": theorem.name, "sentence": "", "properties": {name: "holds"}}
+        results.append(Result(f"{theorem.name} {name}", "proof", Verdict.HOLDS, details=details))
+    page = write(tmp_path / "page.html", *results).read_text()
+    assert (theorem.sentence in page) == (verdict is Verdict.HOLDS)
+    assert re.findall(r'"verdict unknown">exception</span> <b>(\w+)', page) == [*EXCEPTIONS]

@@ -1,13 +1,14 @@
 """Converts a `raft-facts` file into generic events, so that a report can draw it like any other trace.
 
 Each fact (a line about one state change of a Raft node) becomes one event, with a sentence for the reader and the node's term,
-vote and role after it. Nothing is checked here.
+vote, role, commit index and log after it. Nothing is checked here.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from kubeproof.conformance.run.format import CannotBeJudged
@@ -21,16 +22,54 @@ from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.facts.sentences import describe_fact
 from kubeproof.conformance.systems.raft.formats import is_raft_facts_line
 
+ENTRIES_SHOWN = 10
+"""A state has so many entries from the end of the log."""
+
 
 def read_fact_events(path: str) -> Iterator[tuple[int, Event]]:
     """Yield each fact of a file as an event, with its line number. Stop at a damaged line, which may follow a violation."""
     states: dict[str, dict[str, Any]] = {}
+    logs: dict[str, dict[int, int]] = {}
+    commits: dict[str, int] = {}
+    has_appends = _has_appends(path)
     with suppress(InvalidInput, CannotBeJudged):
         for line, fact in FactReader(path, _read_unwrapped(path), Limits()).facts:
             node = str(fact.node)
             sentence = describe_fact(fact, has_run=node in states)
             state = states[node] = _advance_state(states.get(node, {}), fact)
+            if isinstance(fact, lines.Start):
+                commits[node] = fact.commit
+            elif isinstance(fact, lines.Commit):
+                commits[node] = fact.index
+            if has_appends:
+                _update_log(logs.setdefault(node, {}), fact)
+                last_entries = sorted(islice(reversed(logs[node].items()), ENTRIES_SHOWN))
+                state = state | {"commit": commits.get(node, 0), "log": last_entries}
             yield line, Event(action=str(fact.__struct_config__.tag), actor=node, state=state, args={"sentence": sentence})
+
+
+def _has_appends(path: str) -> bool:
+    """Return whether the library prints its appends. Otherwise its logs are unknown, and not empty."""
+    with suppress(InvalidInput, CannotBeJudged):
+        return any(isinstance(fact, lines.Append) for _, fact in FactReader(path, _read_unwrapped(path), Limits()).facts)
+    return False
+
+
+def _update_log(terms: dict[int, int], fact: lines.Fact) -> None:
+    """Apply a fact to a log, which is the term at each index, in ascending order."""
+    match fact:
+        case lines.Start():
+            terms.clear()
+            if fact.base:
+                terms[fact.base] = fact.base_term
+            terms.update(enumerate([entry.term for entry in fact.entries or ()], fact.base + 1))
+        case lines.Append():
+            while terms and next(reversed(terms)) >= fact.index:
+                terms.popitem()
+            terms.update(enumerate([entry.term for entry in fact.entries or ()], fact.index))
+        case lines.Snapshot() if terms.get(fact.index) != fact.term:
+            terms.clear()
+            terms[fact.index] = fact.term
 
 
 def _read_unwrapped(path: str) -> Iterator[bytes]:

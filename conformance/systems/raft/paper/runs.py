@@ -60,6 +60,10 @@ class RunChecker:
         """Return the ids of the other properties, each with what the trace lacks to check it."""
         return self._cluster.not_judged()
 
+    def get_log(self, node: str) -> Log | None:
+        """Return the log that a node has by the events so far, or None if it has never started."""
+        return self._cluster.nodes[node].log if node in self._cluster.nodes else None
+
     def take(self, line: int, event: events.Event) -> None:
         """Check the next event, which is on `line`. After it raises WrongEvent or CannotBeJudged, the checker is unusable."""
         self.events += 1

@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.raft.trace import application, elections, mem
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.lacking import find_unchecked_properties
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import PROPERTIES, Property
 from kubeproof.conformance.systems.raft.trace.shown_state import (
@@ -57,6 +58,10 @@ class RaftChecker:
     def not_judged(self) -> dict[str, str]:
         """Return the ids of the other properties, each with what the trace lacks to check it."""
         return find_unchecked_properties(self._cluster, tells_panics=self._tells_panics)
+
+    def get_log(self, node: str) -> Log | None:
+        """Return the log that a node has by the events so far, or None if it has never started."""
+        return self._cluster.nodes[node].log if node in self._cluster.nodes else None
 
     def take(self, line: int, event: events.Event) -> None:
         """Check the next event, which is on `line`. After it raises WrongEvent or CannotBeJudged, the checker is unusable."""

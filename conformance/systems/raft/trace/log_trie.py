@@ -148,6 +148,10 @@ class Log(NamedTuple):
         """Return the term of the last entry: 0 for the empty log, and None if it is not known."""
         return self.segment.get_term(self.last)
 
+    def list_last_terms(self, count: int) -> list[tuple[int, int | None]]:
+        """Return the index and the term of the last `count` entries."""
+        return [(index, self.take_prefix(index).get_last_term()) for index in range(1, self.last + 1)[-count:]]
+
     def find_last_change(self) -> int:
         """Return the index of the last membership change in this log, or 0."""
         return self.segment.find_last_change(self.last)

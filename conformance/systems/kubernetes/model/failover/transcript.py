@@ -85,7 +85,7 @@ class Containers(Struct):
 
 
 class Step(Struct, omit_defaults=True):
-    """The `requests` that reach the API server in a step, and what is delayed or running after it."""
+    """The `requests` that reach the API server in a step, and what is delayed, running or stored after it."""
 
     requests: list[Request]
     objects: list[Object] = []
@@ -93,6 +93,7 @@ class Step(Struct, omit_defaults=True):
     in_flight: list[Request] = []
     stale: list[StaleCache] = []
     containers: list[Containers] = []
+    stored: list[Object] = []
 
 
 class Transcript:
@@ -135,6 +136,7 @@ class Transcript:
                 step.stale.append(StaleCache(self._name_holder(delay), delay.task.kind, delay.collection, cached))
         for pod in self._rename_all(list_running_containers(after.items)):
             step.containers.append(Containers(pod["metadata"]["name"], pod["metadata"]["uid"], pod["spec"]["nodeName"]))
+        step.stored = self._rename_all(select_stored(after.items))
         fields: dict[str, Any] = msgspec.to_builtins(step)
         return fields
 

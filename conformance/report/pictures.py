@@ -1,0 +1,170 @@
+"""Chooses and prepares the picture of a Run for the HTML page.
+
+A failover gets a sequence diagram (sequence.py), a run of a specification a table of its states, and every other Run a
+space-time diagram, which diagram.js draws.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec import structs
+
+from kubeproof.conformance.report.fields import get_line, get_run
+from kubeproof.conformance.report.history import (
+    FACTS,
+    LABEL,
+    RAFT_STEPS,
+    SENTENCE,
+    History,
+    build_history,
+    read_facts,
+    read_history,
+)
+from kubeproof.conformance.report.sequence import Diagram, draw_sequence
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.proof import ProofDetails, SpecificationState
+from kubeproof.conformance.run.run import SPECIFICATION
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+
+
+class Picture(NamedTuple):
+    """At most one kind of picture, and the file that it shows."""
+
+    source: str = ""
+    space_time: Mapping[str, object] | None = None
+    sequence: Diagram | None = None
+    states: Sequence[SpecificationState] = ()
+    steps: Mapping[int, int] = {}
+    """The step of the picture for each position in the evidence that describes one."""
+
+
+def draw_result(result: Result, evidence: Sequence[Evidence]) -> Picture:
+    """Return the picture of the Run that a command has written or read, or of a single file of Raft facts."""
+    details = result.details
+    if isinstance(details, ProofDetails):
+        return Picture(states=details.states or ())
+    if written := get_run(result):
+        return draw_run(written, evidence, get_line(result), is_fresh=True)
+    # Merged files have no common order of lines, and a pipe cannot be read again.
+    if result.subject == "-" or not os.path.isfile(result.subject):
+        return Picture()
+    if result.kind == "replay":
+        return draw_run(result.subject, evidence, get_line(result))
+    if isinstance(details, CheckDetails) and details.format == "run":
+        return draw_run(result.subject, evidence, get_line(result), rules=details.rules or None)
+    if isinstance(details, CheckDetails) and details.format == FACTS:
+        return _draw_facts(result.subject, evidence, get_line(result))
+    return Picture()
+
+
+def draw_run(
+    path: str, evidence: Sequence[Evidence], line: int | None = None, *, is_fresh: bool = False, rules: str | None = None
+) -> Picture:
+    """Return the picture of a Run with a violation at `line`. It `is_fresh` if this command has written it."""
+    try:
+        history = read_history(path, line)
+    except InvalidInput:  # The result says what is wrong with the file.
+        return Picture()
+    if not history.events:
+        return Picture()
+    system = history.header.system
+    if system == SPECIFICATION:
+        return Picture(path, states=_tabulate_states(history))
+
+    if history.header.is_counterexample and line is None:
+        # A replay does not compare the requests and objects of a failover, which a saved Run may lack.
+        needs_model = system == "raft" or (system == "failover" and not is_fresh)
+        if steps := _restore_steps(path, history) if needs_model else history:
+            return _draw_steps(path, steps, evidence)
+    if system == "raft":
+        from kubeproof.conformance.report.raft import annotate_events
+
+        annotate_events(path, history, rules)
+    return Picture(path, _lay_out_events(history, line, [item.line for item in evidence if item.file == path]))
+
+
+def _draw_facts(path: str, evidence: Sequence[Evidence], line: int | None) -> Picture:
+    causes = [item.line for item in evidence if item.file == path]
+    if causes:
+        line = causes[-1]
+    history = read_facts(path, line)
+    return Picture(path, _lay_out_events(history, line, causes)) if history else Picture()
+
+
+def _restore_steps(path: str, history: History) -> History | None:
+    """Return a counterexample as its model describes it, with one event for each step, or None if it does not recur."""
+    from kubeproof.conformance.report.raft import annotate_steps
+    from kubeproof.conformance.scenarios.recorded import list_step_events
+    from kubeproof.conformance.scenarios.replay import restore_path
+
+    restored = restore_path(path)
+    if restored is None:
+        return None
+    events = list_step_events(*restored)
+    header = history.header
+    if header.system == "raft":
+        annotate_steps(events, *restored)
+        header = structs.replace(header, system=RAFT_STEPS)
+    return build_history(header, enumerate(events, 2), None, whole=True) if events else None
+
+
+def _draw_steps(path: str, history: History, evidence: Sequence[Evidence]) -> Picture:
+    from kubeproof.conformance.scenarios.recorded import LOOP
+
+    positions = [position for position, item in enumerate(evidence) if item.what != LOOP]
+    steps = {}
+    if len(positions) == len(history.events):
+        steps = {position: step for step, position in enumerate(positions)}
+    if sequence := draw_sequence(history):
+        return Picture(path, sequence=sequence, steps=steps)
+    return Picture(path, _lay_out_events(history, history.lines[-1]), steps=steps)
+
+
+def _tabulate_states(history: History) -> list[SpecificationState]:
+    """Return the states of a run of a specification. Tuples that are false throughout are omitted."""
+    values = [event.state or {} for event in history.events]
+    names = [name for name in values[0] if any(state.get(name) is not False for state in values)]
+    states = []
+    for event, state in zip(history.events, values, strict=True):
+        arguments = ", ".join(f"{name}={value}" for name, value in (event.args or {}).items() if name != SENTENCE)
+        step = f"{event.action}({arguments})" if states else ""
+        states.append(SpecificationState(step, {name: state.get(name, "") for name in names}))
+    return states
+
+
+def _lay_out_events(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
+    """Return a space-time diagram as the JSON that diagram.js reads. `causes` are the lines of the evidence."""
+    actors = history.actors
+    actors += sorted({actor for event in history.events for actor in history.state_after(event)}.difference(actors))
+    lane_of = {actor: number for number, actor in enumerate(actors)}
+    events = []
+    for line, event in zip(history.lines, history.events, strict=True):
+        args = event.args or {}
+        events.append(
+            {
+                "actor": lane_of[event.actor],
+                "action": event.action,
+                "label": str(args.get(LABEL, event.action)),
+                "sentence": history.sentence(event),
+                "line": line,
+                "time": event.time_ms,
+                "args": {name: value for name, value in args.items() if name not in (LABEL, SENTENCE)} or None,
+                "message": event.message,
+                "states": dict(history.state_after(event)),
+            }
+        )
+    return {
+        "actors": actors,
+        "first": history.first,
+        "ends": history.is_whole,
+        "violation": history.lines.index(violation) if violation in history.lines else None,
+        "causes": [number for number, line in enumerate(history.lines) if line in causes],
+        "hasSteps": history.describes_components,
+        "events": events,
+        "arrows": [(begin, end, lane_of[to or history.events[end].actor], lost) for begin, end, to, lost in history.arrows],
+        "phases": [(lane_of.get(actor, -1), *others) for actor, *others in history.phases],
+    }
