@@ -16,7 +16,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding, cite_finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
@@ -60,7 +60,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         account.gaps.append(cite_invalid(id_, place, problem, files))
     overflowed = [id_ for id_ in checker.findings.overflowed if not checker.findings.is_violated(id_)]
     account.gaps += [Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,)) for id_ in overflowed]
-    result = CheckedTrace(files.events, account, remarks=[*files.remarks, *_describe_limits(checker)])
+    result = CheckedTrace(files.events, account, remarks=[*files.remarks, *_describe_limits(checker, files)])
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
@@ -214,13 +214,14 @@ def _explain_unchecked(property_: Property, checker: LogChecker) -> str:
     return TOO_FEW_VERSIONS if checker.history.count < 2 and not findings.checked else f"it needs {property_.needs}"
 
 
-def _describe_limits(checker: LogChecker) -> Iterator[str]:
+def _describe_limits(checker: LogChecker, files: Sources) -> Iterator[str]:
     """Yield a remark on each thing that has weakened the checks."""
     obstacles = [why for id_, why in checker.findings.obstacles.items() if not checker.findings.is_violated(id_)]
     if checker.history.went_back_at is None:
         yield from obstacles
         for found in checker.findings.found.values():
-            yield from [f"{each.message}: {each.excuse.effect}" for each in found if each.excuse and each.code != UNFENCED][:1]
+            excused = [(each, each.excuse) for each in found if each.excuse and each.code != UNFENCED]
+            yield from [f"{cite_finding(_locate(finding, files))}: {excuse.effect}" for finding, excuse in excused[:1]]
     if (skew_s := checker.history.clocks.shown_s) >= 1:
         yield f"clocks differ by at least {skew_s:,.1f} s, so times within {skew_s + CLOCKS_DIFFER_S:,.1f} s prove nothing"
     if late := checker.history.too_late:

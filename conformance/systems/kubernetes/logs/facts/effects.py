@@ -73,7 +73,7 @@ def _is_real_loss(resource: str, is_applied: bool, annotations: Raw, loss: Diffe
         return False
     if resource in _REWRITTEN and loss.path[0] != "metadata":
         return False
-    return not any(_overlap(loss.path, path) for path in _find_mutated_paths(bytes(annotations)))
+    return not any(_overlap(loss.path, path) for _, path in find_mutations(bytes(annotations)))
 
 
 def has_effect_of(content: bytes, outcome: Outcome) -> bool:
@@ -172,14 +172,17 @@ def _overlap(one: Path, other: Path) -> bool:
     return all(first == second or isinstance(first, int) for first, second in zip(one, other, strict=False))
 
 
-def _find_mutated_paths(annotations: bytes) -> Iterator[Path]:
-    """Yield the paths that webhooks have changed.
+def find_mutations(annotations: bytes) -> Iterator[tuple[str, Path]]:
+    """Yield the name of each webhook with each path that it has changed.
 
     That is the root, unless their patch is logged (Kubernetes, "Dynamic admission control").
     """
     for call in _MUTATED.findall(annotations):
-        patch = msgspec.json.decode(annotations, type=dict[str, Any]).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
-        yield from map(_parse_pointer, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
+        noted = msgspec.json.decode(annotations, type=dict[str, Any])
+        name = re.search(r'"webhook": ?"([^"]*)"', str(noted.get(f"mutation.webhook.admission.k8s.io/{call.decode()}")))
+        patch = noted.get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
+        for pointer in re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""]:
+            yield name[1] if name else call.decode(), _parse_pointer(pointer)
 
 
 def _find_first_loss(path: Path, wanted: Any, value: Any, is_real: LossFilter) -> Difference | None:

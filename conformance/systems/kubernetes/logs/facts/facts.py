@@ -39,6 +39,13 @@ NO_STREAM = -1
 NO_ACTOR = 0
 
 
+class Admission(Struct, array_like=True, gc=False):
+    """The body of a request that a webhook has changed, and the annotations of its audit event, which say how."""
+
+    sent: bytes
+    annotations: bytes
+
+
 class Request(Struct, array_like=True, gc=False):
     """A request with its start and end times.
 
@@ -62,6 +69,7 @@ class Request(Struct, array_like=True, gc=False):
     subresource: str = ""
     replicas: int | None = None
     """The replicas in the response of the subresource `scale`."""
+    admission: Admission | None = None
 
 
 class Sighting(Struct, array_like=True, gc=False, tag=0):

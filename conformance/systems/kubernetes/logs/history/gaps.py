@@ -68,6 +68,8 @@ class RecordedStore(Store):
         super().__init__()
         self.reading = Reading()
         self.listed: set[str] = set()
+        self.reduced: set[str] = set()
+        """The kinds of which a recording has objects without their content. The items of a list come before that list."""
         self.audited = audited
         self._created: set[tuple[str, str]] = set()
         """The indexes and values of the live objects whose creation is in the logs."""
@@ -128,7 +130,8 @@ class RecordedStore(Store):
 
     def mark_unknown(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
         """Mark an object as unknown in all states before the one with the number `until`."""
-        if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
+        is_recorded = kind in self.listed or kind in self.reduced or kind in self.audited.with_bodies
+        if not is_recorded and key not in self.latest[kind]:
             return  # nothing is known of this kind
         self._uncertain[kind][key] = until
         namespace, own_name = key
@@ -233,6 +236,17 @@ class RecordedStore(Store):
         finally:
             for version, write in reversed(originals):
                 self._replace_write(version, write)
+
+    @contextmanager
+    def substitute(self, actual: Write, other: Write) -> Iterator[None]:
+        """Show the latest write of an object for a while as another one."""
+        version = self.latest[actual.kind][make_object_key(actual.value)]
+        original = version.write
+        self._replace_write(version, other)
+        try:
+            yield
+        finally:
+            self._replace_write(version, original)
 
     def _replace_write(self, version: Version, write: Write) -> None:
         if write.kind == "pods" and self.latest["pods"][version.key] is version:

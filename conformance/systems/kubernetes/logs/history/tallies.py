@@ -19,7 +19,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR, Admission
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, guess_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE, GKE_REQUEST_S
@@ -28,8 +28,10 @@ from kubeproof.conformance.systems.kubernetes.logs.history.completeness import C
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
+from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
+from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
@@ -103,6 +105,8 @@ class Suspect(NamedTuple):
     """The actors whose writes of the objects that the rule has read may be missing in the sender's cache."""
     doubt: str
     """Why the logs cannot confirm it even if they have every request, or ""."""
+    webhooks: Sequence[str] = ()
+    """The webhooks without whose changes the write would keep the rule."""
 
 
 @dataclass(slots=True)
@@ -116,6 +120,8 @@ class Tally:
     suspects: list[Suspect] = field(default_factory=list)
     doubtful: list[Suspect] = field(default_factory=list)
     """The suspects with a doubt. They are kept apart, so that many of them displace no proof."""
+    mutated: list[Suspect] = field(default_factory=list)
+    """The first writes that break the rule only because of a webhook."""
 
 
 class Summary(NamedTuple):
@@ -217,7 +223,7 @@ class Tallies:
                 tally.skipped["no audit log tells who has written, and when"] += 1
                 return
             if (doubt := self._reconsider(rule, write)) is not None:
-                self._add_suspect(tally, finding, write, place, doubt)
+                self._add_suspect(rule, finding, write, place, doubt)
         if lacking := reading.doubt[0] if reading.doubt else reading.partial:
             tally.skipped[_describe_missing(lacking)] += 1
         for kind, _ in reading.queries:
@@ -273,12 +279,31 @@ class Tallies:
             doubt = IN_FLIGHT  # In this order, the actor's other write may be the one that breaks the rule.
         return doubt
 
-    def _add_suspect(self, tally: Tally, violation: Mismatch, write: Write, place: int, doubt: str) -> None:
+    def _blame_webhooks(self, rule: Rule, write: Write, admission: Admission) -> Sequence[str]:
+        """Return the one webhook, or else all, without which a write keeps a rule. Raises Ambiguous or Unrecorded."""
+        webhooks = list_webhooks(admission)
+        for blamed in dict.fromkeys([*combinations(webhooks, 1), tuple(webhooks)]):
+            requested = undo_webhooks(write, admission, blamed)
+            with self._store.substitute(write, requested):
+                if not is_violated(rule.holds(requested, self._cluster)) or self._reconsider(rule, requested) is None:
+                    return blamed
+        return ()
+
+    def _add_suspect(self, rule: Rule, violation: Mismatch, write: Write, place: int, doubt: str) -> None:
+        tally = self._tallies[rule.id]
+        request = self._timing.get_request()
+        webhooks: Sequence[str] = ()
+        if request and request.admission:
+            try:
+                webhooks = self._blame_webhooks(rule, write, request.admission)
+            except (Ambiguous, Unrecorded):
+                doubt = f"the logs do not tell what the webhook {' and '.join(list_webhooks(request.admission))} has changed"
         suspects = tally.doubtful if doubt else tally.suspects
+        if webhooks:
+            suspects = tally.mutated
         if len(suspects) >= MAX_SUSPECTED:
             return
         reading = self._store.reading
-        request = self._timing.get_request()
         read = self._store.list_read(reading)
         keys = [make_object_key(write.value), *[version.key for version in read]]
         suspect = Suspect(
@@ -297,6 +322,7 @@ class Tallies:
             sender=request.actor if request else NO_ACTOR,
             writers=self._timing.collect_writers(read, reading.observed),
             doubt=doubt,
+            webhooks=webhooks,
         )
         suspects.append(suspect)
 

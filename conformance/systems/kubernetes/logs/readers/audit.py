@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
     read_deleted_uid,
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_loss, is_mutated
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange, Fact, Outcome, Page, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Admission, Exchange, Fact, Outcome, Page, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     EVENTS,
     NODE_LEASES,
@@ -193,6 +193,8 @@ class AuditReader:
             return (_read_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":
             return _read_delete_collection(event, reference, request, resource, response, body)
+        if is_mutated(annotations := bytes(event.annotations)):
+            request.admission = Admission(bytes(event.request_object), annotations)
         found = _read_write(reference, request, resource, response, content, body, status.code)
         if body.sent is not None and reference.subresource in COMPARED_SUBRESOURCES:
             _compare(event, found[0], body, response)
@@ -219,6 +221,8 @@ class AuditReader:
         has_options = request.verb.startswith("delete") or reference.subresource == "eviction"
         if is_dry_run(event.uri) or (has_options and b'"dryRun"' in sent):
             return
+        if not event.response_object and is_mutated(bytes(event.annotations)):
+            sent = b""  # It does not tell what was stored.
         version = reference.api_version or "v1"
         exchange = Exchange(
             request.ended,
@@ -481,7 +485,7 @@ def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> N
     """Note a sent value that the response lacks. Where that is not decided here, keep the body for the rules to compare later."""
     if type(fact) is Sighting and fact.request and response.kind != "Table":
         fact.loss = ()
-        if event.verb == "patch" and not fact.request.subresource and not is_mutated(bytes(event.annotations)):
+        if event.verb == "patch" and not fact.request.subresource and not fact.request.admission:
             fact.patch = bytes(event.request_object)
         if event.verb != "patch" or fact.request.subresource != "status":  # kubelets' patches are many and large
             # A PartialObjectMetadata lacks even the fields that its resource always stores.
@@ -492,8 +496,8 @@ def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> N
             if loss.first is not None or not isinstance(loss.second, list):  # admission may add to an emptied list
                 fact.loss = loss.texts
                 return
-        fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
-    elif type(fact) is Outcome and not event.response_object and not is_mutated(bytes(event.annotations)):
+        fact.sent = b"" if fact.request.admission else bytes(event.request_object)
+    elif type(fact) is Outcome and not event.response_object and not fact.request.admission:
         fact.sent = bytes(event.request_object)
 
 

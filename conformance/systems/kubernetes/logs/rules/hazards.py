@@ -24,6 +24,7 @@ RACES = (REMOVES_SUCCESSOR, IGNORES_VERSION, IGNORES_FINALIZER)
 PAGES_BY_NAMESPACE = "namespace_selector_breaks_pages"
 LOSES_STATUS = "last_finalizer_loses_status"
 UNFENCED = "former_leader_is_unfenced"
+MUTATED = "webhook_changes_request"
 _OF_PROPAGATION = frozenset({"orphan", "foregroundDeletion"})
 """A deletion with another propagation policy drops these finalizers by itself."""
 
@@ -134,8 +135,15 @@ TOLERATED = _index(
     Excuse(
         UNFENCED, "a former leader was still active, and Kubernetes has no fencing", (), ALL_RELEASES, _involves_former_leader
     ),
+    Excuse(MUTATED, "a webhook has changed a right request", (), ALL_RELEASES, lambda _finding, webhooks: bool(webhooks)),
 )
-"""Even `kubeproof check` allows these: Kubernetes' own components cause them, and no administrator can prevent it."""
+"""Even `kubeproof check` allows these: they occur although each of Kubernetes' components works as released."""
+
+
+def blame_webhooks(finding: LogFinding, webhooks: Sequence[str]) -> LogFinding:
+    """Return the finding of a rule about controllers, excused if its write would be right without some webhooks."""
+    effect = f"the request was right, and the webhook {' and '.join(webhooks)} has changed it"
+    return apply_excuses(finding, [TOLERATED[MUTATED]._replace(effect=effect, properties=(finding.property,))], None, webhooks)
 
 
 def match_hazards(finding: LogFinding, circumstances: object, *ids: str) -> LogFinding:

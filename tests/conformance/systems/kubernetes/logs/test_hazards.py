@@ -8,6 +8,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, TOLERATED
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
+from tests.conformance.systems.kubernetes.logs import test_webhooks as webhooks
 from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, Races, check
 from tests.conformance.systems.kubernetes.logs.test_api_servers import find_last
 
@@ -95,7 +96,12 @@ def bind_near_handover(fits):
     return controllers.check(controllers.ended(logs))
 
 
+def surge_by_webhook(fits):
+    return webhooks.check(webhooks.surge(requested=1 if fits else 3))
+
+
 CASES = {
+    hazards.MUTATED: (surge_by_webhook, "surge_is_kept", "violated"),
     hazards.REMOVES_SUCCESSOR: (remove_successor, "removal_is_requested", "violated"),
     hazards.IGNORES_VERSION: (ignore_version, "cas_no_lost_update", "violated"),
     hazards.IGNORES_FINALIZER: (ignore_finalizer, "finalizers_delay_removal", "violated"),
