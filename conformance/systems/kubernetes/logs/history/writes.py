@@ -314,6 +314,8 @@ class WriteReconstructor:
                 return
         if old and request and request.verb == "delete":
             return  # the next version is its removal
+        if version.form == facts.REDUCED:
+            self._store.reduced.add(kind)
         self._store.mark_unknown(kind, key, is_new=version.change == facts.ADDED)
         if request is not None or outcomes:
             self._skip_request(kind, request or outcomes[0].request)
