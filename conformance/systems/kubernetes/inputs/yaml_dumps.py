@@ -11,15 +11,22 @@ import json
 import re
 from collections.abc import Callable
 from functools import cache, lru_cache
+from itertools import repeat
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
 REMEMBERED = 1 << 16
 """So many distinct entries are kept."""
-_KEY = re.compile(r"([\w./][^\s#]*):(?: |\n( *)(?=\S))")
-_STRING = re.compile(r'"([ !#-\[\]-~]*)"|((?=[a-zA-Z/].{5}|\w+-\w+-|\d+\.\d+\.)[\w./:@-]*[\w/])', re.ASCII)
-"""Matches a quoted scalar without escapes, or a plain one that can be no number, boolean or null."""
+_KEY = re.compile(r"[\w./][^\s#]*:\s")
+_ENTRY = re.compile(
+    r"(?!(?i:y|n|yes|no|on|off|true|false|null):)([a-zA-Z][\w./-]*+):"
+    r'(?: "([ !#-\[\]-~]*+)"\Z'
+    r"| ((?=[a-zA-Z/].{5}|\w+-\w+-|\d+\.\d+\.)[\w./:@-]++(?<!:))\Z"
+    r"|\n( *+)(?=- |[\w./][^\s#]*:\s))",
+    re.ASCII,
+)
+"""Matches a plain key with one of: a quoted text without escapes, a plain text, the indentation of a nested block."""
 
 
 class UnusualYaml(Exception):
@@ -52,8 +59,8 @@ class _Parser:
         """Return a sequence or a mapping."""
         if text.startswith("- "):
             return [self._parse_item(item, indent) for item in text[2:].split(f"\n{' ' * indent}- ")]
-        entries = [self.parse_entry(entry, indent) for entry in _compile_separator(indent).split(text)]
-        mapping = dict(entries)
+        entries = _compile_separator(indent).split(text)
+        mapping = dict(map(self.parse_entry, entries, repeat(indent)))
         if len(mapping) < len(entries):
             raise UnusualYaml
         return mapping
@@ -66,14 +73,12 @@ class _Parser:
         return self._parse_generally(f"- {text}", indent, list)[0]
 
     def _parse_entry(self, text: str, indent: int) -> tuple[str, Any]:
-        if head := _KEY.match(text):
-            [key] = self._parse_generally(f"{head[1]}:", 0, dict)
-            rest = text[head.end() :]
-            if head[2] is None:
-                if string := _STRING.fullmatch(rest):
-                    return key, string[2] or string[1]
-            elif len(head[2]) >= indent and (rest.startswith("- ") or _KEY.match(rest)):
-                return key, self.parse_block(rest, len(head[2]))
+        if found := _ENTRY.match(text):
+            key, quoted, plain, spaces = found.groups()
+            if spaces is None:
+                return key, plain or quoted
+            if len(spaces) >= indent:
+                return key, self.parse_block(text[found.end() :], len(spaces))
         [(key, value)] = self._parse_generally(text, indent, dict).items()
         return key, value
 

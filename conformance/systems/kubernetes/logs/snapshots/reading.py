@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import lru_cache
 from math import inf
 from typing import Any, NamedTuple
 
@@ -126,8 +127,8 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
 
 def _normalize(item: Object, api_version: object, kind: str) -> Object:
     """Return an item with its type, and without managedFields, which the caches of controllers drop, too."""
-    metadata = {name: value for name, value in item["metadata"].items() if name != "managedFields"}
-    return {"apiVersion": api_version, "kind": kind} | item | {"metadata": metadata}
+    item["metadata"].pop("managedFields", None)
+    return {"apiVersion": api_version, "kind": kind} | item
 
 
 def _find_problem(value: Object) -> str:
@@ -145,6 +146,7 @@ def _find_problem(value: Object) -> str:
     return ""
 
 
+@lru_cache
 def _find_resource(api_version: str, kind: str) -> Resource:
     prefix = "/apis" if "/" in api_version else "/api"
     known = BY_NAME.get((api_version, kind))
