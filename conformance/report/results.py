@@ -187,6 +187,11 @@ def format_check_result(result: Result, *, all_violations: bool = False) -> list
         doubt = [f"unconfirmed: {_cite_write(suspect)}", *[f"  {write.what}" for write in suspect.evidence]]
         body += detail(doubt, "more unconfirmed write", 1) if suspect.property in doubted else doubt
         doubted.add(suspect.property)
+    if details.snapshot_command:
+        body += [
+            "to decide more writes, take a snapshot, copy the log again, and check both:",
+            keep_whole(details.snapshot_command),
+        ]
     body += _advise_on_policy(details)
     return [*lines, *indent(body)]
 

@@ -197,6 +197,8 @@ class CheckDetails(RejectionDetails):
     """For each built-in controller in audit logs, how many of its writes the reference explains."""
     unexplained_writes: list[UnexplainedWrite] | UnsetType = UNSET
     """Up to 200 of the other writes, the gravest first."""
+    snapshot_command: str | UnsetType = UNSET
+    """The command that makes a snapshot, if writes are undecided and the logs lack the objects from before their start."""
     cache_lag_s: int | float | UnsetType | None = UNSET
     """The assumed lag of informer caches in seconds; null if no checked rule depends on it."""
     replay: str | UnsetType = UNSET

@@ -60,6 +60,8 @@ class WriteAccount:
     deviations: list[Deviation] = field(default_factory=list)
     invalid: dict[int, str] = field(default_factory=dict)
     """What is wrong with the calls whose objects were omitted, by their places. Each is a gap."""
+    lacks_start: bool = False
+    """Whether the cluster had objects before the calls, and no snapshot of all namespaces has them."""
     syncs: int = 0
     """How many syncs of the reference were run."""
 

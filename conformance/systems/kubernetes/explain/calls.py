@@ -51,6 +51,11 @@ class Call:
         return self.resource.path(self.key.namespace, "" if self.method == "POST" else self.key.name)
 
     @property
+    def is_logged(self) -> bool:
+        """Whether it was sent, and does not only stand for an object of a snapshot."""
+        return self.place >= 0
+
+    @property
     def is_accepted(self) -> bool:
         return 200 <= self.code < 300
 
@@ -79,6 +84,10 @@ class Settings(NamedTuple):
     """The controllers that users have replaced with their own. Their writes are not compared with the reference."""
     common_time: tuple[float, float] = (-inf, inf)
     """The period that the logs of all API servers cover."""
+    active_until: float = -inf
+    """When the last write of any kind was accepted. In an idle cluster that is one of a Lease, which is no call."""
+    running: Collection[str] = ()
+    """The controllers that are known to run, and so owe their writes even if the calls have none of them."""
     listed: Mapping[tuple[Resource, str], float] = {}
     """By collection and namespace, or "" for all, the time from which a snapshot and the calls together have every object."""
 

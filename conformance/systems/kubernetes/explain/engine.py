@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation,
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
-from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
+from kubeproof.conformance.systems.kubernetes.explain.omissions import Roster
 from kubeproof.conformance.systems.kubernetes.explain.screening import Screen
 from kubeproof.conformance.systems.kubernetes.explain.store import Store, Summary
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
@@ -62,18 +62,20 @@ def explain_writes(
     account = WriteAccount()
     missing: dict[tuple[int, str], Deviation] = {}
     summary = start
+    roster = Roster(subjects, settings, check)
     for segment in _split(calls, settings):
         try:
             store = Store(segment.calls, segment.settings, summary)
-            part, omissions = _explain_segment(segment, store, subjects, jobs, check)
+            part, omissions = _explain_segment(segment, store, subjects, roster, jobs, check)
         except READ_ERRORS:
             screen = Screen(check)
             store = Store([*map(screen.clean_call, segment.calls)], segment.settings, summary, screen.clean_version)
             if not screen.problems:
                 raise
             account.invalid |= screen.problems
-            part, omissions = _explain_segment(segment, store, subjects, jobs, check)
+            part, omissions = _explain_segment(segment, store, subjects, roster, jobs, check)
         account.add(part)
+        account.lacks_start = store.lacks_start()
         missing |= {(deviation.place, deviation.reference): deviation for deviation in omissions}
         if segment.until < inf:
             summary = store.summarize(segment.repeated)
@@ -84,7 +86,7 @@ def explain_writes(
 
 
 def _explain_segment(
-    segment: _Segment, store: Store, subjects: Sequence[Subject], jobs: int, check: Callable[[], None]
+    segment: _Segment, store: Store, subjects: Sequence[Subject], roster: Roster, jobs: int, check: Callable[[], None]
 ) -> tuple[WriteAccount, list[Deviation]]:
     """Return the account of a segment's writes, and apart from it the missing ones, which the next segment may repeat."""
     account = WriteAccount()
@@ -94,11 +96,7 @@ def _explain_segment(
     with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
         for _, part in results:
             account.add(part)
-    omissions: list[Deviation] = []
-    for subject, own in writes:
-        check()
-        omissions += find_omissions(subject, store, own, segment.since, min(segment.until, store.calls[-1].ended))
-    return account, omissions
+    return account, [*roster.find_omissions(store, writes, segment.since, segment.until)]
 
 
 def _split(calls: Iterable[Call], settings: Settings) -> Iterator[_Segment]:

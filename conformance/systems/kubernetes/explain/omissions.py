@@ -9,47 +9,115 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import lru_cache, partial
 from itertools import pairwise
 
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Difference, Status
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, decode_body, matters
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
 from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path, run_sync
 from kubeproof.conformance.systems.kubernetes.explain.versions import Version
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, WORKLOADS
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.controller import Change, Controller
 from kubeproof.impl.client.requests import NAMESPACES, RESOURCE_QUOTAS, SERVICE_ACCOUNTS
 from kubeproof.impl.client.view import Key
+from kubeproof.impl.release import Release
 
 PATIENCE_S = 60
 PRECONDITIONS = frozenset({"uid", "resourceVersion"})
 """An unconditional update omits these, and so does not change them."""
 
 
-def find_omissions(subject: Subject, store: Store, calls: Sequence[Call], since: float, until: float) -> Iterator[Deviation]:
+class Roster:
+    """The controllers that owe writes, with their releases. One that has stopped has no write in the later segments.
+
+    Administrators disable some controllers, so one counts from its first write. Those of workloads run in every manager.
+    """
+
+    def __init__(self, subjects: Sequence[Subject], settings: Settings, check: Callable[[], None]) -> None:
+        self._check = check
+        self._subjects = [subject for subject in subjects if {ALL, subject.name, subject.sender}.isdisjoint(settings.custom)]
+        self._running = settings.running
+        self._releases: dict[str, Release | None] = {}
+
+    def find_omissions(
+        self, store: Store, writes: Sequence[tuple[Subject, Sequence[Call]]], since: float, until: float
+    ) -> Iterator[Deviation]:
+        """Yield the missing writes of the next segment, given those of each controller in it."""
+        for subject, calls in writes:
+            companions = () if subject.name == SCHEDULER else WORKLOADS
+            self._releases |= dict.fromkeys([subject.name, *companions], calls[-1].release)
+            self._releases = dict.fromkeys(self._running, calls[-1].release) | self._releases
+        until = min(until, max(store.calls[-1].ended, store.settings.active_until))
+        for subject in self._subjects:
+            if release := self._releases.get(subject.name):
+                self._check()
+                own = next((calls for sender, calls in writes if sender is subject), ())
+                yield from find_omissions(subject, release, store, own, since, until)
+
+
+def find_omissions(
+    subject: Subject, release: Release, store: Store, calls: Sequence[Call], since: float, until: float
+) -> Iterator[Deviation]:
     """Yield the first missing write of each object that was overdue between two times. `calls` are the controller's writes."""
-    release = calls[-1].release
-    if subject.watcher is None or release is None:
+    if subject.watcher is None:
         return
     writes: dict[Hashable, list[Call]] = defaultdict(list)
     for call in calls:
         for key in subject.find_keys(call, store):
             writes[key].append(call)
+    list_woken = lru_cache(partial(_list_woken, subject, subject.watcher, release, store))
     for resource in subject.synced or [subject.watcher.watches[0].resource]:
         for name in store.list_keys(resource):
             key = subject.make_key(resource, name)
-            for start, end in _list_silences(store.list_versions(resource, name), writes[key], until):
-                if not since < end <= until or store.find_value(resource, name, end) is None:
+            versions = store.list_versions(resource, name)
+            if not versions[-1].call.is_logged and key not in list_woken():
+                continue
+            for start, silent_until in _list_silences(versions, writes[key], until):
+                if not since < silent_until <= until or store.find_value(resource, name, silent_until) is None:
                     continue
-                cache = Cache(store, release, name.namespace, start, end, subject.digests)
-                if deviation := _examine(subject, subject.watcher, cache, key):
+                end = _find_calm(store, start + PATIENCE_S, silent_until)
+                view = Cache(store, release, name.namespace, start, end, subject.digests)
+                if deviation := _examine(subject, subject.watcher, view, key):
                     yield deviation
                     break
+
+
+def _list_woken(subject: Subject, watcher: Controller, release: Release, store: Store) -> set[Hashable]:
+    """Return the keys that some logged change wakes. A snapshot has many more objects, which need not be examined."""
+    keys: set[Hashable] = set()
+    for watched in watcher.watches:
+        resource = watched.resource
+        for name in store.list_keys(resource):
+            if not store.list_versions(resource, name)[-1].call.is_logged:
+                continue
+            old = None
+            for version in store.list_versions(resource, name, subject.digests.get(resource)):
+                if version.call.is_logged and not version.lack and (old or version.value):
+                    view = Cache(store, release, name.namespace, version.ended, version.ended, {})
+                    keys.update(watched.keys(view, Change(resource, old, version.value)))
+                old = version.value
+    return keys
+
+
+def _find_calm(store: Store, since: float, until: float) -> float:
+    """Return the last time of a period at which the control plane has worked undisturbed, or else its end.
+
+    A silence often ends with a new leader, whose start does not excuse the minutes before it.
+    """
+    time = until
+    while store.is_disturbed(time):
+        index = bisect_left(store.calls, time - 1, key=lambda call: call.ended) - 1
+        if index < 0 or store.calls[index].ended <= since:
+            return until
+        time = store.calls[index].ended
+    return time
 
 
 def _list_silences(versions: Sequence[Version], calls: Sequence[Call], until: float) -> Iterator[tuple[float, float]]:
@@ -75,7 +143,7 @@ def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable)
         return None
     read = [(version, name) for versions in cache.read.values() for name, version in versions.items()]
     last, name = max(read, key=lambda pair: pair[0].ended)
-    if last.ended >= end - PATIENCE_S:
+    if last.ended >= end - PATIENCE_S or not last.call.is_logged:
         return None
     earlier = run_sync(subject, Attempt(cache, key, end - PATIENCE_S, subject.variants[0], (), ()), frozenset()).extra
     if earlier is None or earlier.path != request.path:

@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import (
     ENDPOINTS,
     NAMESPACES,
+    NODES,
     POD_DISRUPTION_BUDGETS,
     PODS,
     REPLICA_SETS,
@@ -194,6 +195,10 @@ class Store:
     def is_listed(self, resource: Resource, namespace: str, since: float) -> bool:
         """Whether a snapshot rules out unknown objects in a namespace, or with "" in all, from a time on."""
         return any(self.settings.listed.get((resource, scope), inf) < since for scope in (namespace, ""))
+
+    def lacks_start(self) -> bool:
+        """Whether a snapshot would add objects. Every cluster has these kinds, so one without them is partial."""
+        return not self.has_start("") and not all(self.is_listed(resource, "", inf) for resource in (NODES, PODS, ENDPOINTS))
 
     def list_keys(self, resource: Resource, namespace: str | None = None) -> Iterable[Key]:
         """Return the keys of the objects that a collection has ever had, in one namespace or in all."""

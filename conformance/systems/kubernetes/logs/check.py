@@ -18,6 +18,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.absences import find_absences
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS, PROPERTIES
@@ -95,6 +96,8 @@ def check_recordings(
                 result = add_explanations(result, checker, files, recorded, cache_lag_s, custom_controllers, jobs, limits)
         except INTERRUPTIONS as interruption:
             result.account.gaps.append(make_gap(interruption, properties=(EXPLAINED.id,)))
+    if files.have_audit_log:
+        result.account.gaps[:0] = find_absences(checker, files)
     return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
 
 

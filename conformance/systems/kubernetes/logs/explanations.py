@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMPONENT_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import cite_invalid
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
@@ -86,6 +87,8 @@ def add_explanations(
     deviations = sorted(account.deviations, key=lambda deviation: (deviation.status is Status.UNDECIDED, bool(deviation.gap)))
     listed = [_list_write(deviation, files) for deviation in deviations[:LISTED]]
     result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
+    if account.lacks_start and not settings.lack and any(write.status is Status.UNDECIDED for write in deviations):
+        result.details.snapshot_command = COMMAND
     for place, problem in sorted(account.invalid.items())[:PRINTED]:
         result.account.gaps.append(cite_invalid(EXPLAINED.id, place, problem, files))
     proven = [write for write in listed if write.doubt is None]
@@ -154,6 +157,8 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     elif checker.context.audited.provider == GKE:
         lack = "GKE does not log when a request began"
     settings = Settings(disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom)
+    running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
+    settings = settings._replace(active_until=min(clocks.now, clocks.find_common_time()[1]), running=running)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
     return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)

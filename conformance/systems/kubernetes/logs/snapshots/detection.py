@@ -1,9 +1,15 @@
-"""Recognizes a dump of objects by its first bytes. Every input of `check` passes here, so this imports no parser."""
+"""The command that dumps objects, and how to recognize a dump. Every input of `check` passes here, so it imports no parser."""
 
 from __future__ import annotations
 
 import re
 
+RESOURCES = (
+    "leases,ns,no,po,svc,ep,endpointslices,deploy,rs,sts,ds,controllerrevisions,rc,jobs,cj,hpa,pdb,quota,sa,pv,pvc,sc,"
+    "csinodes,csidrivers,csistoragecapacities,volumeattachments,clusterroles"
+)
+"""What the controllers read, without Secrets and ConfigMaps. Leases are renewed all the time, so they date what follows them."""
+COMMAND = f"kubectl get {RESOURCES} -A -o yaml > snapshot.yaml"
 START_BYTES = 1 << 18
 _YAML = re.compile(rb"(?:\s|---|[#$].*+)*+(?:- )?(?:apiVersion|items|kind|metadata):\s")
 _JSON = re.compile(rb'\s*+(?:\[\s*+)?\{\s*+"(?:apiVersion|kind"\s*:\s*"\w*List)"')

@@ -21,12 +21,6 @@ from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Men
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import decode_recorded, read_snapshot
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 
-RESOURCES = (
-    "leases,ns,no,po,svc,ep,endpointslices,deploy,rs,sts,ds,controllerrevisions,rc,jobs,cj,hpa,pdb,quota,sa,pv,pvc,sc,"
-    "csinodes,csidrivers,csistoragecapacities,volumeattachments,clusterroles"
-)
-"""What the controllers read, without Secrets and ConfigMaps. Leases are renewed all the time, so they date what follows them."""
-COMMAND = f"kubectl get {RESOURCES} -A -o yaml > snapshot.yaml"
 PRESUMED = Gap(GapKind.UNSETTLED, "it is wrong unless the snapshot omits objects, or they have changed between it and the logs")
 
 

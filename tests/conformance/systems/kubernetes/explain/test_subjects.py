@@ -102,10 +102,10 @@ def test_a_controller_that_stops_is_missing_a_write(controller, script):
 
     def stop_before(call):
         store = Store(calls[: calls.index(call)], COMPLETE)
-        return [*find_omissions(subject, store, [call], 0, call.began + 100)]
+        return [*find_omissions(subject, call.release, store, [call], 0, call.began + 100)]
 
     assert any(map(stop_before, own))
-    assert not any(find_omissions(subject, Store(calls, COMPLETE), own, 0, calls[-1].ended))
+    assert not any(find_omissions(subject, own[-1].release, Store(calls, COMPLETE), own, 0, calls[-1].ended))
 
 
 def test_a_namespace_is_finalized_without_rewording_its_conditions():
