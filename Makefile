@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-site check docs site benchmark mutants lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-site check docs site benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -28,7 +28,10 @@ endif
 	$(RUN) pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
 	echo '$(CURDIR)' > $@
 
-verify: setup  ## the main job: all proofs, the shipped traces, the quick scenarios, and simulations
+verify: setup  ## the main job: all proofs and traces, and some explorations and simulations (three minutes)
+	$(RUN) kubeproof verify --shipped --quick
+
+verify-full: setup  ## the same with all quick scenarios and simulations
 	$(RUN) kubeproof verify --shipped
 
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out
@@ -55,7 +58,7 @@ PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
 	$(PYTEST) -n auto
 
-LONG_TARGETS := pytest-long check verify test-ray test-newest test-site
+LONG_TARGETS := pytest-long check verify-full test-ray test-newest test-site
 SKIPPED_TARGET = $(shell command -v $(NEWEST_PYTHON) > /dev/null || echo test-newest)
 
 test-long: compiled test-adapters  ## run the other tests, with all checks, the newest Python, the main job, and ray

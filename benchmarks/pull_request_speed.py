@@ -81,7 +81,7 @@ def main() -> None:
         with (
             TemporaryDirectory() as folder,
             chdir(folder),
-            patch("kubeproof.conformance.cli.verify.available_processors", lambda: 1),
+            patch("kubeproof.conformance.jobs.repository.available_processors", lambda: 1),
         ):
             create_pull_request(layout)
             before = os.times()

@@ -16,9 +16,6 @@ from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 
-SEEDS = 20
-"""Those of `verify --quick`."""
-
 
 def checks() -> Mapping[str, Callable[[], str]]:
     """Return the checks by name. The name before its last part is that of a family of similar checks."""
@@ -29,7 +26,7 @@ def checks() -> Mapping[str, Callable[[], str]]:
             for path in verify.list_real_traces(verify.REAL)
         },
         **{f"interaction/{path.name}": partial(run_file, str(path)) for path in interactions},
-        **{f"simulate/raft/{seed}": partial(simulate_varied, seed) for seed in range(1, SEEDS + 1)},
+        **{f"simulate/raft/{seed}": partial(simulate_varied, seed) for seed in range(1, verify.QUICK_SEEDS + 1)},
         **{f"simulate/{name}": partial(verify.simulate_system, name) for name in verify.SIMULATED},
     }
     explorations = {f"{EXPLORE}/{path.stem.partition('-')[0]}/{path.stem}": partial(_explored, path) for path in list_shipped()}

@@ -8,9 +8,6 @@ others. The tests are in conform/.
 from __future__ import annotations
 
 import json
-import os
-import re
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -26,14 +23,12 @@ from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
 from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.progress import open_progress_line
-from kubeproof.conformance.operators.options import Options, split_command
-from kubeproof.conformance.report.components import format_component_result
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.scenarios.entries import (
+    ComponentTests,
+)
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.conform.campaign import ComponentUnderTest
     from kubeproof.conformance.conform.components import Component
 
 HELP = """Test an unmodified {title} with each crash, stale cache and change of leader.
@@ -116,80 +111,30 @@ def _add_command(name: str, example: str) -> None:
         options: Options,
         report: Report,
     ) -> int:
-        from kubeproof.conformance.conform.campaign import ComponentUnderTest
         from kubeproof.conformance.conform.components import COMPONENTS
-        from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
         from kubeproof.conformance.conform.scripts import list_scripts
-        from kubeproof.conformance.operators.ledger import NO_FAULT
-        from kubeproof.conformance.run.names import require_known
-        from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
-        from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+        from kubeproof.conformance.jobs.components import list_component_jobs
 
         component = COMPONENTS[name]
         if scripts and is_listing:
             print_listing([{"plan": script} for script in list_scripts(component)], as_json=report.as_json)
             return 0
-        if scripts:
-            plans += tuple(list_scripts(component))
-            if not (options.only or options.replay):
-                options = options._replace(replay=NO_FAULT)
         if is_listing:
             _list_plans(component, as_json=report.as_json)
             return 0
-        require_known("--custom-controller", custom, {ALL, *(subject.name for subject in SUBJECTS)})
-        subject = ComponentUnderTest(
-            component,
-            (*component.require_command(command, has_own_flags=no_flags),),
-            no_flags,
-            frozenset(forbids),
-            frozenset(custom),
+        tests = ComponentTests(
+            plans=[*plans],
+            command=[*command],
+            no_flags=no_flags,
+            forbid=[*forbids],
+            custom_controllers=[*custom],
+            scripts=scripts,
+            generate=generate,
+            seed=seed,
+            baseline=baseline,
+            families=[*families],
         )
-        if generate and plans:
-            raise click.UsageError("expected either plans or --generate")
-        if generate:
-            return _check_generated(subject, generate, seed or 0, baseline, families, options, report)
-        if families or (seed, baseline) != (None, None):
-            raise click.UsageError("--seed, --baseline and --family need --generate")
-        subject = subject._replace(is_survey=not (plans or options.only or options.replay or options.has_pairs))
-        plans = plans or (*component.find_plans(),)
-        if forbids:
-            require_hazards(forbids, plans, component)
-
-        def check_plan(plan: str, limits: Limits) -> Result:
-            out = None if options.out is None else str(Path(options.out, re.sub(r"\W+", "-", plan).strip("-")))
-            with open_progress_line() as show:
-                shown = (lambda text: show(f"{plan}: {text}")) if show else None
-                return check_component(plan, subject, options._replace(progress=shown, out=out), limits)
-
-        return report.check_all(KIND, plans, check_plan, format_component_result)
-
-
-def _check_generated(
-    subject: ComponentUnderTest,
-    plans: int,
-    seed: int,
-    baseline: str | None,
-    families: tuple[str, ...],
-    options: Options,
-    report: Report,
-) -> int:
-    from kubeproof.conformance.conform.result import KIND
-    from kubeproof.conformance.operators.result import prepare_campaign
-
-    prepare_campaign(options, KIND, "hypothesis")
-    from kubeproof.conformance.conform.generated.campaign import Generation
-    from kubeproof.conformance.conform.generated.result import SUBJECT, check_generated
-
-    other: list[str] = []
-    if baseline is not None:
-        words = [baseline] if os.path.exists(baseline) else split_command(baseline)
-        other = subject.component.require_command(words or [""])
-
-    def check(_subject: str, limits: Limits) -> Result:
-        with open_progress_line() as show:
-            return check_generated(subject, Generation(plans, seed, (*other,), families), options._replace(progress=show), limits)
-
-    return report.check_all(KIND, [SUBJECT], check, format_component_result)
+        return report.run_all(*list_component_jobs(name, tests, options))
 
 
 def _list_plans(component: Component, *, as_json: bool) -> None:

@@ -6,28 +6,18 @@ options for the connection; the checks, one for each need, are in conform/store/
 
 from __future__ import annotations
 
-import re
+from typing import Any
 
 import click
 
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.durations import Seconds
-from kubeproof.conformance.cli.options import add_engine_options, parse_pattern
+from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.progress import open_progress_line
-from kubeproof.conformance.cli.record import make_security
-from kubeproof.conformance.report.store import format_store_result
-from kubeproof.conformance.run.findings import Version
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.impl.release import parse_version
-
-
-def _parse_release(_context: click.Context, _parameter: click.Parameter, text: str | None) -> Version | None:
-    try:
-        return None if text is None else parse_version(text)
-    except ValueError as error:
-        raise InvalidInput("--release", None, str(error)) from None
+from kubeproof.conformance.cli.record import ask_for_user
+from kubeproof.conformance.scenarios.entries import (
+    StoreEntry,
+)
 
 
 @click.command("store", cls=Command, manual="conform-store.md")
@@ -41,7 +31,7 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
     default=None,
     help="Check compaction, which discards the history of the whole store, or omit it. With neither, its needs are `unknown`.",
 )
-@click.option("--only", metavar="REGEX", callback=parse_pattern, help="Check only the needs whose ids match.")
+@click.option("--only", metavar="REGEX", help="Check only the needs whose ids match.")
 @click.option(
     "--timeout",
     type=Seconds(0.1, 3600),
@@ -51,7 +41,7 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
 )
 @click.option(
     "--duration",
-    "race_seconds",
+    "duration",
     cls=Option,
     aliases=["--race-seconds"],
     type=Seconds(0, 86400),
@@ -62,23 +52,10 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
 @click.option(
     "--release",
     metavar="VERSION",
-    callback=_parse_release,
     help="The Kubernetes that will use the store. Older ones work without progress requests. Default: a current one.",
 )
 @add_engine_options
-def store(
-    endpoint: str,
-    cacert: str | None,
-    cert: str | None,
-    key: str | None,
-    user: str | None,
-    compact: bool | None,
-    only: re.Pattern[str] | None,
-    timeout: float,
-    race_seconds: float,
-    release: Version | None,
-    report: Report,
-) -> int:
+def store(user: str | None, report: Report, **keys: Any) -> int:
     """Check whether a store with etcd's API gives Kubernetes what it needs.
 
     Each need is checked on its own, with the requests of kube-apiserver. All keys are below /kubeproof/, and are deleted at the
@@ -89,13 +66,6 @@ def store(
       kubeproof conform store --endpoint http://127.0.0.1:2379 --compact
       kubeproof conform store --endpoint https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key --no-compact
     """
-    from kubeproof.conformance.conform.store.result import KIND, Options, check_store
-    from kubeproof.conformance.record.interruption import interrupt_on_signals
+    from kubeproof.conformance.jobs.store import make_store_job
 
-    options = Options(make_security(cacert, cert, key, user), compact, only, timeout, race_seconds, release)
-
-    def check(url: str, limits: Limits) -> Result:
-        with interrupt_on_signals(), open_progress_line() as show:
-            return check_store(url, options, limits, show)
-
-    return report.check_all(KIND, [endpoint], check, format_store_result)
+    return report.run_all(make_store_job(StoreEntry(**keys), ask_for_user(user)))

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.cli.output import Job, Report, count_inputs
+from kubeproof.conformance.cli.output import Report, count_inputs
+from kubeproof.conformance.jobs.job import Job
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_rows
 from kubeproof.conformance.report.lines import abridge
@@ -34,8 +35,7 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     ahead = Ahead(KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor)
     # The workers apply the limits. A Job is used only to turn a cell's exception into its result.
     results = [
-        report.apply_requirements(Job(KIND, subject, lambda each, _: ahead(each)).run(Limits()))
-        for subject in count_inputs(subjects)
+        report.required.apply(Job(KIND, subject, lambda each, _: ahead(each)).run(Limits())) for subject in count_inputs(subjects)
     ]
     letters = assign_letters(HAZARDS)
     worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)

@@ -6,17 +6,21 @@ Programs get one result for each failure. People get one table for each cluster.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 
 import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options, add_pairs_option
-from kubeproof.conformance.cli.output import Report, split_job
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.jobs.failover import list_clusters
+from kubeproof.conformance.jobs.job import split_job
 from kubeproof.conformance.report.outages import format_cluster
 from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.scenarios.entries import (
+    FailoverEntry,
+)
 
 
 @click.command(cls=Command, manual="failover.md")
@@ -38,21 +42,17 @@ def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | Non
       kubeproof failover examples/cluster.yaml
       kubectl get nodes,pods,deploy,sts,ds,pvc,pv,sc -A -o yaml | kubeproof failover - kubeadm.yaml
     """
-    from kubeproof.conformance.failover.reading import group_paths
-    from kubeproof.conformance.failover.result import KIND, check_failover
-
     results: list[Result] = []
-    for paths in group_paths(files):
-        check = partial(check_failover, paths, faults=faults, seeds=seeds, release=release)
+    for subject, check in list_clusters(FailoverEntry([*files], faults == 2, seeds, release)):
         limits = Limits(report.time_limit, report.memory_limit)
-        own = [job.run(limits) for job in split_job(KIND, " ".join(paths), check, format_result)]
+        own = [job.run(limits) for job in split_job("failover", subject, check, format_result)]
         results += map(report.print, own) if report.as_json else _print_cluster(own, report)
     return report.end(results)
 
 
 def _print_cluster(results: Sequence[Result], report: Report) -> list[Result]:
     """Print the table of a cluster, and return its results as they are reported."""
-    checked = [*map(report.apply_requirements, results)]
+    checked = [*map(report.required.apply, results)]
     report.print_lines(format_cluster(checked))
     for result in checked:
         report.annotate(result)

@@ -1,16 +1,8 @@
-"""`kubeproof failover-time`: evaluates the timing flags of a leader election.
-
-From the lease duration, the renew deadline and the retry period, systems/election/failover_time.py computes how long each kind
-of failure leaves no leader, and whether two can be active at once. This module makes a result of that. A paused leader can
-overlap with its successor under any timing, so only the other failures count as a violation.
-"""
+"""`kubeproof failover-time`: evaluates the timing flags of a leader election."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
 from fractions import Fraction
-from typing import TYPE_CHECKING
 
 import click
 
@@ -18,20 +10,7 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import add_common_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.timing import format_timing
-from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result
-
-if TYPE_CHECKING:
-    from kubeproof.conformance.systems.election.failover_time import Failure
-
-ONE_LEADER = "one_leader"
-RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
-"""Whether a component releases its Lease when it exits (impl/release.py, MANAGERS_RELEASE_LEASES)."""
+from kubeproof.conformance.jobs.timing import RELEASES_LEASE, make_timing_job
 
 
 @click.command(cls=Command, manual="failover.md")
@@ -64,62 +43,4 @@ def failover_time(
       kubeproof failover-time --lease 15s --renew 10s --retry 2s
       kubeproof failover-time --lease 137s --renew 107s --retry 26s --clock-ratio 1.01
     """
-    from kubeproof.conformance.systems.election.failover_time import (
-        Timing,
-        analyze_component,
-        analyze_failures,
-        compute_survivable_outage,
-    )
-
-    names = [component] if component else [name for name in RELEASES_LEASE if RELEASES_LEASE[name] or not releases]
-
-    def check_timing(subject: str, limits: Limits) -> Result:
-        try:
-            timing = Timing(lease, renew, retry, releases or RELEASES_LEASE[names[0]])
-        except ValueError as error:
-            raise InvalidInput("timing", None, str(error)) from error
-        ratio = _parse_ratio(clock_ratio)
-        try:
-            limits.check()
-        except LimitReached as limit:
-            return report_gap(subject, "timing", Gap(GapKind.LIMIT, str(limit)))
-        components = {
-            name: _tabulate(analyze_component(replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]), ratio))
-            for name in names
-        }
-        failures = _tabulate(analyze_failures(timing, ratio))
-        details = TimingDetails(failures, float(compute_survivable_outage(timing, ratio)), components)
-        findings = [*_find_overlaps(components)]
-        message = "two leaders are possible only after a pause"
-        if findings:
-            message = f"two leaders are possible after: {'; '.join(finding.message for finding in findings)}"
-        return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
-
-    return report.check_all("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], check_timing, format_timing)
-
-
-def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
-    return {
-        name: FailoverTimes(float(alone.first), float(alone.last), _convert_to_float(together))
-        for name, alone, together in failures
-    }
-
-
-def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
-    for component, failures in components.items():
-        if unsafe := [name for name, times in failures.items() if times.together is not None and name != "pause"]:
-            yield Finding(ONE_LEADER, f"{', '.join(unsafe)} ({component})", objects=(component,))
-
-
-def _parse_ratio(text: str) -> Fraction:
-    try:
-        ratio = Fraction(text)
-    except (ValueError, ZeroDivisionError):
-        ratio = Fraction(0)
-    if not 1 <= ratio <= 10:
-        raise InvalidInput("--clock-ratio", None, f"expected a number from 1 to 10, got {text}")
-    return ratio
-
-
-def _convert_to_float(value: Fraction | None) -> float | None:
-    return None if value is None else float(value)
+    return report.run_all(make_timing_job(lease, renew, retry, clock_ratio, releases=releases, component=component))

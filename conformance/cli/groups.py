@@ -15,7 +15,10 @@ from typing import BinaryIO
 
 import click
 
-from kubeproof.conformance.cli.output import Job, Report, decide_ci_verdict
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.jobs.manifests import BASE_SUBJECT
+from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.results import (
@@ -38,8 +41,8 @@ NAMED_MAX = 4
 """A group's line names at most so many hazards, properties or files."""
 SUMMARY_BYTES_MAX = 1_000_000
 """GitHub drops a summary of more than 1 MiB."""
-BASE_SUBJECT = "--base"
-"""The subject of the result that says which applications differ from the base."""
+_SUMMARIZED = "failover", "manifests"
+"""Several results of these kinds share a table or a cause."""
 _GROUPS = {"operator": "operators", "check": "traces", "replay": "replays", "exploration": "explorations", "proof": "proofs"}
 
 
@@ -61,6 +64,8 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report,
 
 def print_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
     """Run the jobs of a user's repository, with a group for each kind, and return the exit code."""
+    if report.as_json or report.verbose:
+        return _print_each(report, jobs, limits)
     results: list[Result] = []
     lines: list[ResultFormatter] = []
 
@@ -73,21 +78,45 @@ def print_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]
         results += _print_line(_GROUPS.get(kind, kind), map(run, group), report, _list_caveats, started)
         started = time.perf_counter()
     for result, its_lines in zip(results, lines, strict=True):
-        if result.kind != "manifests" and decide_ci_verdict(result) is not Verdict.HOLDS:
+        if result.kind not in _SUMMARIZED and decide_ci_verdict(result) is not Verdict.HOLDS:
             report.print(result, its_lines)
-    report.print_lines([*_summarize_manifests(results), _format_total(results)])
     report.omitted["passed part"] += sum(map(bool, results))
+    report.annotate(*[result for result in results if result.kind == "failover"])
+    report.print_lines([*_summarize_failovers(results), *_summarize_manifests(results), _format_total(results)])
+    return report.end(results)
+
+
+def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
+    results = [report.print(job.run(limits()), job.lines) for job in jobs]
+    if manifests := [result for result in results if result.kind == "manifests"]:
+        from kubeproof.conformance.report.manifests import format_closing_notes, format_patches
+
+        report.print_lines([*format_closing_notes(manifests), *format_patches(manifests)])
     return report.end(results)
 
 
 def write_summary(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the failures as Markdown, for the summary of a job. In an indented block, no text of the input is markup."""
-    failed = [result for result in results if result.kind != "manifests" and decide_ci_verdict(result) is not Verdict.HOLDS]
-    lines = [*[line for result in failed for line in format_result(result)], *_summarize_manifests(results)]
+    failed = [result for result in results if result.kind not in _SUMMARIZED and decide_ci_verdict(result) is not Verdict.HOLDS]
+    lines = [
+        *[line for result in failed for line in format_result(result)],
+        *_summarize_failovers(results),
+        *_summarize_manifests(results),
+    ]
     block = "".join(f"    {make_printable(click.unstyle(line))}\n" for line in select_brief(lines, Counter())).encode()
     if len(block) > SUMMARY_BYTES_MAX:
         block = block[:SUMMARY_BYTES_MAX].rpartition(b"\n")[0] + b"\n\nThe log of the job has the rest.\n"
     file.write(f"### kubeproof: {_format_total(results)}\n\n".encode() + block)
+
+
+def _summarize_failovers(results: Sequence[Result]) -> Iterator[str]:
+    """Yield the table of each control plane that does not hold."""
+    from kubeproof.conformance.report.outages import format_cluster
+
+    failovers = [result for result in results if result.kind == "failover"]
+    for _, group in groupby(failovers, lambda result: result.subject):
+        if not all(own := [*group]):
+            yield from format_cluster(own)
 
 
 def _summarize_manifests(results: Sequence[Result]) -> list[str]:
@@ -113,7 +142,7 @@ def _print_line(
     results = []
     show_position(name)
     for result in group:
-        results.append(report.apply_requirements(result))
+        results.append(report.required.apply(result))
         show_position(f"{name}, part {len(results) + 1}")
     counts = Counter(map(decide_ci_verdict, results))
     worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)

@@ -12,8 +12,9 @@ from xml.etree import ElementTree
 
 import click
 
-from kubeproof.conformance.cli.output import decide_ci_verdict, list_annotations, locate_finding
+from kubeproof.conformance.cli.output import list_annotations, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.report.components import format_component_result
 from kubeproof.conformance.report.exploration import format_exploration

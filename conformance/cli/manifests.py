@@ -10,7 +10,6 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -22,13 +21,11 @@ from kubeproof.conformance.cli.completion import (
     make_id_completer,
 )
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
-from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import open_progress_line
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.internal_errors import report_internal_error
+from kubeproof.conformance.jobs.manifests import collect_results, generate_event_jobs
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -133,32 +130,6 @@ def manifests(
     results = [report.print(job.run(Limits()), job.lines) for job in generate_event_jobs(found, wanted.subject)]
     report.print_lines(format_closing_notes(results))
     return report.end(results, format_patches(results))
-
-
-def collect_results(subject: str, check: Callable[[Limits], list[Result]], limits: Limits) -> list[Result]:
-    """Return the results of a check, or one for its exception."""
-    started = time.perf_counter()
-    try:
-        return check(limits)
-    except InvalidInput as error:
-        return [error.make_result(subject, "manifests", seconds=time.perf_counter() - started)]
-    except Exception as error:
-        return [report_gap(subject, "manifests", Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))]
-
-
-def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Iterator[Job]:
-    """Yield a job that prints each result. Results name their application unless it is `subject`."""
-    from kubeproof.conformance.report.causes import find_causes, find_obstacles
-    from kubeproof.conformance.report.manifests import format_manifests_result
-
-    causes = find_causes(results)
-    obstacles = find_obstacles(results)
-
-    def format_event(result: Result) -> list[str]:
-        return format_manifests_result(result, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
-
-    for result in results:
-        yield Job("manifests", result.subject, partial(lambda known, *_: known, result), format_event)
 
 
 @contextmanager

@@ -26,18 +26,13 @@ from kubeproof.conformance.cli.options import (
     parse_pattern,
     release_option,
 )
-from kubeproof.conformance.cli.output import Job, Report
-from kubeproof.conformance.cli.progress import open_progress_line
-from kubeproof.conformance.operators.harness.surroundings import Surroundings
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.jobs.operators import add_releases, make_operator_job
 from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, split_command
-from kubeproof.conformance.report.operators import format_operator_result
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import read_release
-from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable
 
     from kubeproof.conformance.workers.cluster import Cluster
 
@@ -148,29 +143,9 @@ def operator(
         options = options._replace(upgrade_from=options.upgrade_from or (*split_command(configured.upgrade_from),))
         stubs = stubs or (*configured.stubs,)
         network = network or configured.network
-    options = _add_releases(options, configured)
-    job = _make_job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
-    return report.check_all(job.kind, [plan], job.judge, job.lines)
-
-
-def make_operator_job(configured: Configured, out: Path | None, cluster: Cluster | None, release: Release | None = None) -> Job:
-    """Return the job of `kubeproof verify` for an entry of `operators`."""
-    folder = None if out is None else str(out / re.sub(r"\W+", "-", configured.plan).strip("-"))
-    options = Options(configured.faults, configured.service_account, configured.patience, out=folder, cluster=cluster)
-    options = _add_releases(
-        options._replace(release=release, upgrade_from=(*split_command(configured.upgrade_from),)), configured
-    )
-    return _make_job(configured.plan, configured.command, options, configured.network, configured.stubs)
-
-
-def _add_releases(options: Options, configured: Configured | None) -> Options:
-    """Add the releases in the repository's configuration. That of an entry counts before the plan's, the general one after it."""
-    from kubeproof.conformance.scenarios.project import read_project
-
-    if configured and configured.release and not options.release:
-        return options._replace(release=read_release(configured.release))
-    project = read_project(Path())
-    return options._replace(default_release=read_release(project.release)) if project else options
+    options = add_releases(options, configured)
+    job = make_operator_job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
+    return report.run_all(job)
 
 
 def _find_entry(plan: str) -> Configured:
@@ -184,16 +159,3 @@ def _find_entry(plan: str) -> Configured:
             "expected the operator's command after --, or one entry for this plan in the configuration's `operators`"
         )
     return found[0]
-
-
-def _make_job(plan: str, command: str | Sequence[str], options: Options, network: str, stubs: Sequence[str]) -> Job:
-    def check_plan(file: str, limits: Limits) -> Result:
-        from kubeproof.conformance.operators.result import check_operator
-
-        surroundings = Surroundings.parse(network, stubs)
-        with open_progress_line() as show:
-            return check_operator(
-                file, split_command(command), options._replace(progress=show, surroundings=surroundings), limits
-            )
-
-    return Job("operator", plan, check_plan, format_operator_result)

@@ -31,6 +31,7 @@ from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.jobs.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.releases import read_release
@@ -118,7 +119,7 @@ def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
                 if path is not None:
                     files.append((write, stack.enter_context(write_atomically(path, option))))
             annotator = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _skip_annotation
-            report = Report(as_json, tuple(files), annotator, time_limit, memory_limit, required, verbose=verbose)
+            report = Report(as_json, tuple(files), annotator, time_limit, memory_limit, Requirements(required), verbose=verbose)
             return command(report=report, **arguments)
 
     return reporting

@@ -1,7 +1,6 @@
 """The loop that all checking commands share: check each input, print its result, and return one exit code.
 
-A Job is one input with the function that checks it. It turns exceptions into results, so that one bad input hides no other. A
-Report holds the user's choices of output and limits. It prints each result as text or JSON as soon as it is ready, applies
+A Report holds the user's choices of output and limits. It prints each result as text or JSON as soon as it is ready, applies
 `--require`, and finally writes the files for CI. The functions at the top choose the file and line at which CI shows a result.
 """
 
@@ -10,44 +9,34 @@ from __future__ import annotations
 import json
 import os
 import re
-import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO, NamedTuple
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple, TypeVar
 
 from kubeproof.conformance.cli.command import note_rejection
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.jobs.job import CheckInput, Job
+from kubeproof.conformance.jobs.requirements import Requirements, decide_ci_verdict
 from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
 from kubeproof.conformance.report.lines import format_omitted, select_brief
 from kubeproof.conformance.report.results import ResultFormatter, format_result
-from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.campaign import CampaignDetails, PlanViolation
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
-from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.internal_errors import report_internal_error
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.properties import (
-    AS_EXPECTED,
-    list_checked,
-    list_property_ids,
-    report_unmatched_requirements,
-    require_properties,
-)
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, exit_code
-from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
+from kubeproof.conformance.run.properties import list_checked
+from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.executor import Executor
 
 INTERNAL_ERROR = 4
+Input = TypeVar("Input")
 
 
 def locate_finding(result: Result, place: Place | None = None) -> tuple[str, int]:
@@ -139,47 +128,7 @@ def _annotate(result: Result, violation: ManifestViolation | PlanViolation) -> A
     return Annotation(replace(result, property=violation.property, message=violation.message), place, story)
 
 
-CheckInput = Callable[[str, Limits], Result]
-
-
-class Job(NamedTuple):
-    """One input of a command, with the kind of its result, the function that checks it, and the one that formats the result."""
-
-    kind: str
-    subject: str
-    judge: CheckInput
-    lines: ResultFormatter = format_result
-
-    def run(self, limits: Limits) -> Result:
-        """Check the input. An exception inside the engine is our bug, and says nothing about the input: the verdict is
-        `unknown`.
-        """
-        begun = time.perf_counter()
-        try:
-            return self.judge(self.subject, limits)
-        except InvalidInput as error:
-            return error.make_result(self.subject, self.kind, seconds=time.perf_counter() - begun)
-        except Exception as error:
-            return report_gap(self.subject, self.kind, Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))
-
-
-def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: ResultFormatter) -> Iterator[Job]:
-    """Yield a job for each result of an input that has several. Each job must have run before the next is requested.
-
-    The first job computes all results, so that its exceptions are handled like those of any job.
-    """
-    found: list[Result] = []
-
-    def result(number: int, _subject: str, limits: Limits) -> Result:
-        if number == 0:
-            found.extend(results(limits))
-        return found[number]
-
-    yield Job(kind, subject, partial(result, 0), lines)
-    yield from (Job(kind, subject, partial(result, number), lines) for number in range(1, len(found)))
-
-
-def count_inputs(subjects: Sequence[str]) -> Iterator[str]:
+def count_inputs(subjects: Sequence[Input]) -> Iterator[Input]:
     """Yield some inputs, and show in the progress line which of them is being checked."""
     for number, subject in enumerate(subjects, 1):
         if len(subjects) > 1:
@@ -202,9 +151,7 @@ ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]
 class Report:
     """The requested output of results (text or JSON, and files for other tools) and the limits for each input.
 
-    `annotate` is called with each result immediately, but with all those of manifests at the end, since they share causes. A
-    `required` property must be checked for every input that has it, and some input must have it. If there is only one input
-    (`is_single`), its own result reports a missing one.
+    `annotate` is called with each result immediately, but with all those of manifests at the end, since they share causes.
     """
 
     as_json: bool
@@ -212,12 +159,9 @@ class Report:
     annotate: Callable[..., None] = lambda *_: None
     time_limit: float | None = None
     memory_limit: float | None = None
-    required: tuple[str, ...] = ()
-    is_single: bool = False
+    required: Requirements = field(default_factory=Requirements)
     complete: Callable[[Result], Result] = lambda result: result
     """Adds to each result what only this command shows."""
-    skipped: tuple[str, ...] = ()
-    """The properties of the inputs that `--base` may skip. No result needs to have them."""
     verbose: bool = False
     omitted: Counter[str] = field(default_factory=Counter)
     """What the text has lacked so far without `verbose`. Copies of a report share it."""
@@ -235,13 +179,17 @@ class Report:
         An executor may send the checking function to other machines, so that must not refer to this report, which has open
         files.
         """
-        report = replace(self, is_single=len(subjects) == 1)
         if executor is not None:
             from kubeproof.conformance.scenarios.ahead import Ahead
 
             judged = Ahead(kind, judge, subjects, lambda: Limits(self.time_limit, self.memory_limit), executor)
-            return report.run_jobs(Job(kind, subject, lambda each, _: judged(each), lines) for subject in count_inputs(subjects))
-        return report.run_jobs(Job(kind, subject, judge, lines) for subject in count_inputs(subjects))
+            return self.run_all(*[Job(kind, subject, lambda each, _: judged(each), lines) for subject in subjects])
+        return self.run_all(*[Job(kind, subject, judge, lines) for subject in subjects])
+
+    def run_all(self, *jobs: Job) -> int:
+        """Run all jobs of a command, and return the exit code."""
+        report = replace(self, required=self.required._replace(is_single=len(jobs) == 1))
+        return report.run_jobs(count_inputs(jobs))
 
     def run_jobs(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
         """Run one job after the other, print each result immediately, and return the exit code of them all.
@@ -253,7 +201,7 @@ class Report:
 
     def print(self, result: Result, lines: ResultFormatter = format_result) -> Result:
         """Print a result, and return it as printed."""
-        result = self.complete(self.apply_requirements(result))
+        result = self.complete(self.required.apply(result))
         if self.as_json:
             print(json.dumps(result.as_json()), flush=True)
         else:
@@ -267,20 +215,9 @@ class Report:
         if not self.as_json:
             print_text(lines if self.verbose else select_brief(lines, self.omitted))
 
-    def apply_requirements(self, result: Result) -> Result:
-        """Return the result as it is reported: it does not hold if it has checked less than is required."""
-        if decide_ci_verdict(result) is not Verdict.HOLDS:
-            return result
-        known = list_property_ids(result)
-        required = [translate_id(name, known) for name in self.required]
-        return require_properties(result, [name for name in required if self.is_single or name in known])
-
     def end(self, results: Sequence[Result], appendix: Iterable[str] = ()) -> int:
         """Finish the output after all results, and return the exit code. The `appendix` is code to copy, so it comes last."""
-        if not self.is_single:
-            known = {name for result in results for name in list_property_ids(result)}
-            required = [translate_id(name, known) for name in self.required if name not in self.skipped]
-            results = [*results, *map(self.print, report_unmatched_requirements(required, results))]
+        results = [*results, *map(self.print, self.required.report_unmatched(results))]
         self.print_lines([*self._advise_on_limits(results), *format_omitted(self.omitted), *appendix])
         show_position("writing the results")
         self.annotate(*[result for result in results if result.kind == "manifests"])
@@ -296,22 +233,3 @@ class Report:
         given = [option for option, limit in limits.items() if limit is not None]
         if given and any(gap.kind is GapKind.LIMIT for result in results for gap in result.gaps):
             yield f"next: the check is incomplete; run it again with a higher {' or '.join(given)}"
-
-
-def decide_ci_verdict(result: Result) -> Verdict:
-    """Return the verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
-    details = result.details
-    is_expected = isinstance(details, MutantDetails) and result.verdict is details.expected
-    misses_violation = result.verdict is Verdict.HOLDS and _expects_violation(details)
-    if not (is_expected or misses_violation):
-        return result.verdict
-    account = Account([AS_EXPECTED])
-    if misses_violation:
-        account.findings.append(Finding(AS_EXPECTED, result.message))
-    return decide(account).verdict
-
-
-def _expects_violation(details: Details) -> bool:
-    if isinstance(details, ExplorationDetails):
-        return details.expected is Verdict.VIOLATED and details.as_expected is False
-    return isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED

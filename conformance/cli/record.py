@@ -23,21 +23,20 @@ from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.progress import hide_progress
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.record.etcd.endpoint import Security
+    from kubeproof.conformance.record.etcd.client import User
 
 FAULTS = ("kill", "restart", "pause", "leader")
 YEAR_S = 365 * 24 * 3600
 
 
-def make_security(cacert: str | None, cert: str | None, key: str | None, user: str | None) -> Security:
-    """Return the credentials for a store, and prompt for a missing password."""
+def ask_for_user(user: str | None) -> User | None:
+    """Return the user of a store, and prompt for a missing password."""
     from kubeproof.conformance.record.etcd.client import User
-    from kubeproof.conformance.record.etcd.endpoint import Security
 
     if user and ":" not in user:
         with hide_progress():
             user += ":" + click.prompt("Password", hide_input=True, err=True)
-    return Security(cacert, cert, key, User(*user.split(":", 1)) if user else None)
+    return User(*user.split(":", 1)) if user else None
 
 
 @click.group(epilog=point_to_manual("reference/recordings.md"))
@@ -96,6 +95,7 @@ def record_etcd(
       kubeproof record etcd --out case.ndjson --scenario two-changes-open-range
     """
     from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record, record_running
+    from kubeproof.conformance.record.etcd.endpoint import Security
     from kubeproof.conformance.record.etcd.record import Plan
     from kubeproof.conformance.record.output import is_standard_output
 
@@ -104,7 +104,7 @@ def record_etcd(
         raise click.UsageError("--endpoint can be combined with --out, --clients, --operations, --seed and credentials only")
     if not endpoint and (cacert or cert or key or user):
         raise click.UsageError("--cacert, --cert, --key and --user need --endpoint")
-    security = make_security(cacert, cert, key, user)
+    security = Security(cacert, cert, key, ask_for_user(user))
     try:
         done = record_running(endpoint, plan, out, security) if endpoint else record(binary, plan, format_, scenario, out)
     except CannotBeRecorded as problem:

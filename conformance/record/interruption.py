@@ -18,6 +18,9 @@ _TERMINATION_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 @contextmanager
 def interrupt_on_signals() -> Iterator[None]:
     """Raise KeyboardInterrupt in a block for SIGTERM and SIGHUP, as for Ctrl-C. Ignored signals (nohup) stay ignored."""
+    if threading.current_thread() is not threading.main_thread():  # Only that one can handle signals.
+        yield
+        return
     previous_handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP)}
     for number, handler in previous_handlers.items():
         if handler is not signal.SIG_IGN:

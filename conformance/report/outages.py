@@ -54,6 +54,11 @@ def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
     return verdict, f"{OUTCOMES[verdict]}: {', '.join(names)}" if names else ""
 
 
+def format_failure(result: Result) -> list[str]:
+    """Return the table of one failure by itself."""
+    return format_cluster([result])
+
+
 def list_rows(results: Iterable[Result]) -> list[FailoverDetails]:
     """Return the failures that were checked."""
     return [result.details for result in results if isinstance(result.details, FailoverDetails)]

@@ -104,7 +104,7 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     match type_:
         case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
             raise reject_key(keys, explain_unknown_value(value, names))
-        case inspect.IntType(ge=int(least)) if value < least:
+        case inspect.IntType(ge=int(least)) | inspect.FloatType(ge=int(least)) if not value >= least:
             raise reject_key(keys, f"expected at least {least}, got {value}")
         case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
             if not re.search(pattern, value):
@@ -143,3 +143,11 @@ def reject_key(keys: Keys, problem: str) -> InvalidKey:
     error = InvalidKey(path.removeprefix("."), None, problem)
     error.keys = keys
     return error
+
+
+def read_pattern(text: str | None, where: str) -> re.Pattern[str] | None:
+    """Compile a user's regular expression. Raises InvalidInput."""
+    try:
+        return None if text is None else re.compile(text)
+    except re.error as error:
+        raise InvalidInput(where, None, f"expected a regular expression: {error}") from None

@@ -7,5 +7,5 @@ quick/, full/ and bugs/. This package connects them with the engines (explore/, 
 - explore.py runs one, with refine.py, goals.py, coverage.py and findings.py. walk.py and failover_table.py are variants.
 - recorded.py writes a counterexample as a Run, and replay.py and reproduced.py repeat it.
 - compare.py compares another Raft implementation with the reference, and track_record.py checks the documented bugs.
-- verify.py checks all that ships, and project.py reads what to check in a user's repository.
+- verify.py checks all that ships, and project.py, with entries.py, reads what to check in a user's repository.
 """

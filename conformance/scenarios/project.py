@@ -1,8 +1,8 @@
 """Reads the configuration of a user's repository: kubeproof.toml, or `[tool.kubeproof]` in its pyproject.toml.
 
-It lists what `kubeproof verify` checks there, typically in CI: manifests, operators, traces, scenarios, models and proofs,
-along with invariants and accepted violations. This module validates it, with the line of each error, and expands its file
-patterns into single inputs.
+It lists what `kubeproof verify` checks there, typically in CI: manifests, control planes, operators, components, traces,
+scenarios, models and proofs, along with invariants and accepted violations. This module validates it, with the line of each
+error, and expands its file patterns into single inputs.
 """
 
 from __future__ import annotations
@@ -21,6 +21,10 @@ from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.entries import (
+    ConformTable,
+    FailoverEntry,
+)
 from kubeproof.conformance.scenarios.toml_lines import find_line
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
@@ -74,6 +78,8 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     """The release of Kubernetes for all manifests, scenarios and operators that name none themselves."""
     custom_controllers: list[str] = []
     """The controllers in the audit logs of `check` that are not compared with the reference."""
+    failover: list[str | FailoverEntry] = []
+    conform: ConformTable = msgspec.field(default_factory=ConformTable)
 
 
 class Subject(NamedTuple):
@@ -188,28 +194,23 @@ def list_manifests(project: Project, folder: Path, release: Release | None = Non
         settings = Settings(files=[entry]) if isinstance(entry, str) else entry
         yield msgspec.structs.replace(
             settings,
-            files=[*_expand_patterns(settings.files, folder)],
-            deployed=[*_expand_patterns(settings.deployed, folder)],
+            files=[*expand_patterns(settings.files, folder)],
+            deployed=[*expand_patterns(settings.deployed, folder)],
             kinds=[*settings.kinds, *project.kinds],
             release=release or settings.release or project.release,
         )
 
 
-def list_specification_files(project: Project, folder: Path) -> Iterator[str]:
-    """Yield the configured specifications to prove."""
-    return _expand_patterns(project.prove, folder)
-
-
 def list_subjects(project: Project, folder: Path, release: Release | None = None) -> Iterator[Subject]:
-    """Yield the configured traces, scenarios and models. A pattern that matches nothing is kept, so that its check reports it."""
+    """Yield the configured traces, scenarios and models."""
     for kind, patterns in (("check", project.check), ("replay", project.replay), ("exploration", project.explore)):
-        for name in _expand_patterns(patterns, folder):
+        for name in expand_patterns(patterns, folder):
             settings = _choose_release(name, release, project.release) if kind == "exploration" else ()
             yield Subject(kind, name, settings=settings, custom_controllers=tuple(project.custom_controllers))
     for entry in project.models:
         yield Subject("model", entry) if isinstance(entry, str) else Subject("model", entry.model, refines=tuple(entry.refines))
     for node in project.nodes:
-        for name in _expand_patterns(node.scenarios, folder):
+        for name in expand_patterns(node.scenarios, folder):
             yield Subject("exploration", name, node.command)
 
 
@@ -226,7 +227,8 @@ def _choose_release(name: str, selected: Release | None, default: GivenRelease) 
     return ()
 
 
-def _expand_patterns(patterns: Iterable[str], folder: Path) -> Iterator[str]:
+def expand_patterns(patterns: Iterable[str], folder: Path) -> Iterator[str]:
+    """Yield the files of each pattern. One that matches nothing is kept, so that its check reports it."""
     for pattern in patterns:
         has_wildcard = any(character in pattern for character in "*?[")
         if has_wildcard and (matches := _glob(pattern, folder)):

@@ -14,7 +14,7 @@ from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.verdict import InputError, InvalidInput
 from kubeproof.conformance.scenarios.project import locate_error, read_table
 
-PLURAL_KEYS = {"event": "events", "stub": "stubs"}
+PLURAL_KEYS = {name: f"{name}s" for name in ("event", "stub", "context", "resource", "custom_controller", "custom_fault")}
 """The other keys are named like their options."""
 
 
@@ -27,7 +27,7 @@ def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput |
     name = culprit.removeprefix("--").replace("-", "_")
     key = PLURAL_KEYS.get(name, name)
     # An only entry may be written without a list, and then has no position.
-    for keys in ((*entry, key), (*entry[:1], key)):
+    for keys in ((*entry, key), (*entry[:-1], key)):
         if entry and keys in values:
             return locate_error(folder, reject_key(keys, error.problem))
     for keys, value in values.items():

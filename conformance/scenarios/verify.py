@@ -67,6 +67,14 @@ SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
     "etcd, five members": ("etcd", {"nodes": 5, "seed": 2, "faults": ["all", "leader_pause"]}),
 }
 """Simulations of whole systems by name, each with its subject and options."""
+SEEDS = 200
+QUICK_SEEDS = 20
+QUICK_SIMULATED = ("etcd, all faults",)
+QUICK_SCENARIOS = (
+    *("raft-elections", "etcd-crash", "store-txn", "watch-victims", "lease-expiry", "backup-restore", "election-failover"),
+    *("cluster-binding", "cluster-replicas", "failover", "scripted-rolling-update"),
+)
+"""`--quick` explores one or two scenarios of each layer, from Raft to the controllers."""
 
 
 class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
@@ -82,28 +90,36 @@ class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def run_groups(
-    seeds: int, limits: Callable[[], Limits], executor: Executor | None = None
+    limits: Callable[[], Limits], executor: Executor | None = None, *, jobs: int | None = None, is_quick: bool = False
 ) -> Iterator[tuple[str, Iterable[Result]]]:
     """Yield the name and the results of each group of parts.
 
-    Each part is checked when the iterator reaches it, within the limits at that time. Without an executor, local processes
-    share the work.
+    Each part is checked when the iterator reaches it, within the limits at that time. Without an executor, `jobs` local
+    processes share the work.
 
     After an interruption, the next run resumes with the proofs and explorations that were not finished.
     """
+    if executor is None and jobs:
+        executor = make_local_executor(jobs)
     with throttle_collector():
         yield "traces of Raft", check_recorded_runs(PACKAGE / "traces", limits)
         yield "proofs", prove_specifications(limits, executor)
         yield "interaction files", run_interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
         yield "traces of real components", replay_real_traces(REAL, limits, executor)
+        if is_quick:
+            yield "explorations", explore_scenarios(QUICK_SCENARIOS, limits, executor)
+            yield "simulations", run_simulations(QUICK_SEEDS, QUICK_SIMULATED, limits, executor)
+            return
         yield "explorations", explore_quick_scenarios(limits, executor)
         if nodes := [name for name in NODE_SCENARIOS if find_skip_reason(load(name)) is None]:
-            yield "nodes of other libraries", map(Ahead("exploration", _verify_scenario, nodes, limits, executor), nodes)
-        yield "simulations", run_simulations(seeds, limits, executor)
+            yield "nodes of other libraries", explore_scenarios(nodes, limits, executor)
+        yield "simulations", run_simulations(SEEDS, [*SIMULATED], limits, executor)
 
 
-def describe_skipped() -> str | None:
-    """Say in one line which parts are not checked, since their nodes are not built; None if there are none."""
+def describe_skipped(*, is_quick: bool = False) -> str | None:
+    """Say in one line which parts are not checked; None if there are none."""
+    if is_quick:
+        return f"--quick explores {len(QUICK_SCENARIOS)} of {len(list_shipped())} scenarios, and omits most simulations"
     missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None
@@ -197,6 +213,11 @@ def prove_specifications(limits: Callable[[], Limits], executor: Executor | None
     yield from prove(NAMES, None, how, limits())
 
 
+def explore_scenarios(names: Sequence[str], limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+    """Explore some shipped scenarios."""
+    yield from map(Ahead("exploration", _verify_scenario, names, limits, executor), names)
+
+
 def explore_quick_scenarios(limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
     """Explore every quick scenario. A result holds if the outcome and the number of states are the expected ones."""
     if not list_shipped():
@@ -242,10 +263,12 @@ def _verify_scenario(name: str, limits: Limits) -> Result:
     return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
 
 
-def run_simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
-    """Simulate clusters of Raft, and then each of SIMULATED."""
+def run_simulations(
+    seeds: int, systems: Sequence[str], limits: Callable[[], Limits], executor: Executor | None
+) -> Iterator[Result]:
+    """Simulate clusters of Raft, and then some systems of SIMULATED."""
     yield simulate_seeds(seeds, limits, executor)
-    yield from map(Ahead("simulation", simulate_system, [*SIMULATED], limits, executor), SIMULATED)
+    yield from map(Ahead("simulation", simulate_system, systems, limits, executor), systems)
 
 
 def simulate_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:

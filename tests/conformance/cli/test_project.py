@@ -118,7 +118,7 @@ def test_subjects(tmp_path: Path) -> None:
     ("text", "problem"),
     [
         ("[tool.kubeproof", "not valid TOML: "),
-        ("[tool.kubeproof]", "[tool.kubeproof] names nothing to check"),
+        ("[tool.kubeproof]", "[tool.kubeproof]: names nothing to check"),
     ],
 )
 def test_a_wrong_table(tmp_path: Path, text: str, problem: str) -> None:

@@ -1,0 +1,24 @@
+"""The jobs of `kubeproof failover`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.scenarios.entries import (
+    FailoverEntry,
+)
+
+
+def list_clusters(entry: FailoverEntry) -> Iterator[tuple[str, Callable[[Limits], list[Result]]]]:
+    """Yield the name of each control plane, and the function that returns a result for each of its failures."""
+    from kubeproof.conformance.failover.reading import group_paths
+    from kubeproof.conformance.failover.result import check_failover
+
+    if not entry.files:
+        raise InvalidInput("files", None, "expected the files of a control plane")
+    faults = 2 if entry.pairs else 1
+    for paths in group_paths(entry.files):
+        yield " ".join(paths), partial(check_failover, paths, faults=faults, seeds=entry.seeds, release=entry.release)

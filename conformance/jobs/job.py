@@ -1,0 +1,61 @@
+"""A Job is one input with the function that checks it. It turns exceptions into results: one bad input hides no other."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from kubeproof.conformance.report.results import ResultFormatter, format_result
+from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.internal_errors import report_internal_error
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+
+CheckInput = Callable[[str, Limits], Result]
+
+
+class Job(NamedTuple):
+    """One input of a command, with the kind of its result, the function that checks it, and the one that formats the result."""
+
+    kind: str
+    subject: str
+    judge: CheckInput
+    lines: ResultFormatter = format_result
+
+    def run(self, limits: Limits) -> Result:
+        """Check the input. An exception inside the engine is our bug, and says nothing about the input: the verdict is
+        `unknown`.
+        """
+        begun = time.perf_counter()
+        try:
+            return self.judge(self.subject, limits)
+        except InvalidInput as error:
+            return error.make_result(self.subject, self.kind, seconds=time.perf_counter() - begun)
+        except Exception as error:
+            return report_gap(self.subject, self.kind, Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))
+
+
+def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: ResultFormatter) -> Iterator[Job]:
+    """Yield a job for each result of an input that has several. Each job must have run before the next is requested.
+
+    The first job computes all results, so that its exceptions are handled like those of any job.
+    """
+    found: list[Result] = []
+
+    def result(number: int, _subject: str, limits: Limits) -> Result:
+        if number == 0:
+            found.extend(results(limits))
+        return found[number]
+
+    yield Job(kind, subject, partial(result, 0), lines)
+    yield from (Job(kind, subject, partial(result, number), lines) for number in range(1, len(found)))
+
+
+def choose_subfolder(out: str | Path | None, plan: str) -> str | None:
+    """Return the folder for the evidence of one plan among several."""
+    return None if out is None else str(Path(out, re.sub(r"\W+", "-", plan).strip("-")))

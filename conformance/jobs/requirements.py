@@ -1,0 +1,64 @@
+"""What a user demands of results beyond their verdicts: checked properties, and the violations that scenarios expect."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.details.proof import MutantDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.properties import (
+    AS_EXPECTED,
+    list_property_ids,
+    report_unmatched_requirements,
+    require_properties,
+)
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
+
+
+class Requirements(NamedTuple):
+    """Each of the `properties` must be checked for every input that has it, and some input must have it."""
+
+    properties: tuple[str, ...] = ()
+    is_single: bool = False
+    """If there is only one input, its own result reports a missing property."""
+    skipped: tuple[str, ...] = ()
+    """The properties of the inputs that `--base` may skip. No result needs to have them."""
+
+    def apply(self, result: Result) -> Result:
+        """Return the result as it is reported: it does not hold if it has checked less than is required."""
+        if decide_ci_verdict(result) is not Verdict.HOLDS:
+            return result
+        known = list_property_ids(result)
+        required = [translate_id(name, known) for name in self.properties]
+        return require_properties(result, [name for name in required if self.is_single or name in known])
+
+    def report_unmatched(self, results: Sequence[Result]) -> list[Result]:
+        """Return a result for each property that none of the results has."""
+        if self.is_single:
+            return []
+        known = {name for result in results for name in list_property_ids(result)}
+        required = [translate_id(name, known) for name in self.properties if name not in self.skipped]
+        return [*report_unmatched_requirements(required, results)]
+
+
+def decide_ci_verdict(result: Result) -> Verdict:
+    """Return the verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
+    details = result.details
+    is_expected = isinstance(details, MutantDetails) and result.verdict is details.expected
+    misses_violation = result.verdict is Verdict.HOLDS and _expects_violation(details)
+    if not (is_expected or misses_violation):
+        return result.verdict
+    account = Account([AS_EXPECTED])
+    if misses_violation:
+        account.findings.append(Finding(AS_EXPECTED, result.message))
+    return decide(account).verdict
+
+
+def _expects_violation(details: Details) -> bool:
+    if isinstance(details, ExplorationDetails):
+        return details.expected is Verdict.VIOLATED and details.as_expected is False
+    return isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED

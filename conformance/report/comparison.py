@@ -1,0 +1,57 @@
+"""Formats the result of `kubeproof compare`: its differences, grouped by the fields that differ."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.report.lines import detail, indent
+from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
+from kubeproof.conformance.run.verdict import Result
+
+CAUSES_SHOWN = 10
+TEXT_MAX = 400
+
+
+def format_comparison(result: Result) -> list[str]:
+    """Return the result, and for each group of differences its fields, its first step, and both values of each field."""
+    lines = format_result(result)
+    if not isinstance(result.details, ComparisonDetails):
+        return lines
+    for number, cause in enumerate(result.details.differences):
+        group = indent(_format_group(cause))
+        lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
+    return lines
+
+
+def _format_group(cause: DifferenceGroup) -> Iterator[str]:
+    first = cause.first
+    yield f"{cause.count:,} times: {', '.join(cause.fields)}"
+    for step, event in enumerate(first.history or (), 1):
+        yield f"  {step}. member {first.member}: {_format_value(event)}"
+    yield f"  member {first.member}: {_format_value(first.event)}"
+    for field in cause.fields:
+        ours = _format_value(_get_path(first.ours, field))
+        theirs = _format_value(_get_path(first.theirs, field))
+        yield f"    {field}: ours {ours}, theirs {theirs}"
+
+
+def _get_path(value: Any, field: str) -> Any:
+    """Return the value at a dotted path. Where the path crosses a list, return the values of all its items."""
+    for name in field.split("."):
+        value = _get_field(value, name)
+    return value
+
+
+def _get_field(value: Any, name: str) -> Any:
+    if isinstance(value, list):
+        return [_get_field(each, name) for each in value if isinstance(each, list | dict)]
+    return value.get(name) if isinstance(value, dict) else None
+
+
+def _format_value(value: Any) -> str:
+    text = msgspec.json.encode(value, order="deterministic").decode()
+    return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
