@@ -1,7 +1,7 @@
 """kubeproof: a formal model, a reference and a conformance harness for Kubernetes-style control planes.
 
-`check`, `explore`, `manifests`, `prove`, `simulate` and `schedule` run the engines of the commands of these names, and return
-typed results. `serve` runs a cluster for tests, and `operator` tests an unmodified operator with faults.
+Each command with a verdict, such as `check`, `failover` or `verify`, has a function of its name that returns typed results.
+`serve` runs a cluster for tests.
 `operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
 model of any other system. Bad input raises `InvalidInput`.
 
@@ -29,23 +29,34 @@ if TYPE_CHECKING:
         Step,
         Symmetry,
     )
+    from kubeproof.conformance.library.conform import conform, conform_apiserver, conform_store
+    from kubeproof.conformance.library.failover import failover, failover_time
     from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
     from kubeproof.conformance.library.operators import operator
     from kubeproof.conformance.library.outcomes import (
         Bound,
         Checked,
+        Compared,
         Evidence,
         Examined,
         Explored,
         Group,
+        Injected,
+        Outages,
         Outcome,
         Outcomes,
         Placed,
         Proved,
         Refusal,
+        Replayed,
         Simulated,
         Tested,
+        TestedServers,
+        TestedStore,
+        Timed,
     )
+    from kubeproof.conformance.library.reference import bugs, compare, interaction, replay
+    from kubeproof.conformance.library.repository import verify
     from kubeproof.conformance.library.served import serve
     from kubeproof.conformance.run.verdict import InvalidInput, Verdict
     from kubeproof.conformance.systems.kubernetes.model.operator import operator_model
@@ -56,17 +67,20 @@ IMPORTED_AT = time.time()
 __all__ = [
     "Bound",
     "Checked",
+    "Compared",
     "Event",
     "Eventually",
     "Evidence",
     "Examined",
     "Explored",
     "Group",
+    "Injected",
     "InvalidInput",
     "JointEvent",
     "Message",
     "Model",
     "Network",
+    "Outages",
     "Outcome",
     "Outcomes",
     "Placed",
@@ -74,42 +88,45 @@ __all__ = [
     "Proved",
     "Recoverable",
     "Refusal",
+    "Replayed",
     "Simulated",
     "Step",
     "Symmetry",
     "Tested",
+    "TestedServers",
+    "TestedStore",
+    "Timed",
     "Verdict",
+    "bugs",
     "check",
+    "compare",
+    "conform",
+    "conform_apiserver",
+    "conform_store",
     "explore",
+    "failover",
+    "failover_time",
+    "interaction",
     "manifests",
     "operator",
     "operator_model",
     "prove",
+    "replay",
     "schedule",
     "serve",
     "simulate",
+    "verify",
 ]
 
 _OF_MODELS = ("Event", "Eventually", "JointEvent", "Message", "Model", "Network", "Property", "Recoverable", "Step", "Symmetry")
-_OF_RESULTS = (
-    "Bound",
-    "Checked",
-    "Evidence",
-    "Examined",
-    "Explored",
-    "Group",
-    "Outcome",
-    "Outcomes",
-    "Placed",
-    "Proved",
-    "Refusal",
-    "Simulated",
-    "Tested",
-)
 _DEFINED_IN = {
+    **dict.fromkeys(__all__, "conformance.library.outcomes"),
+    **dict.fromkeys(("failover", "failover_time"), "conformance.library.failover"),
+    **dict.fromkeys(("conform", "conform_apiserver", "conform_store"), "conformance.library.conform"),
+    **dict.fromkeys(("bugs", "compare", "interaction", "replay"), "conformance.library.reference"),
+    "verify": "conformance.library.repository",
     **dict.fromkeys(("check", "explore", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),
     **dict.fromkeys(_OF_MODELS, "conformance.explore.system"),
-    **dict.fromkeys(_OF_RESULTS, "conformance.library.outcomes"),
     **dict.fromkeys(("InvalidInput", "Verdict"), "conformance.run.verdict"),
     "operator": "conformance.library.operators",
     "serve": "conformance.library.served",

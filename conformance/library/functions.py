@@ -13,16 +13,23 @@ from contextlib import ExitStack
 from inspect import getsourcefile
 from typing import TYPE_CHECKING, Any
 
+from kubeproof.conformance.library.arguments import (
+    Names,
+    Path,
+    Paths,
+    Setting,
+    format_path,
+    format_settings,
+    list_names,
+    make_entry,
+)
 from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Outcomes, Placed, Proved, Simulated, make_outcome
-from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model
-
-Path = str | os.PathLike[str]
 
 
 def check(
@@ -32,8 +39,8 @@ def check(
     release: GivenRelease = None,
     clock_skew_s: float | None = None,
     cache_lag_s: float | None = None,
-    scheduler_profiles: Sequence[str] = (),
-    custom_controllers: Sequence[str] = (),
+    scheduler_profiles: Names = (),
+    custom_controllers: Names = (),
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Checked:
@@ -52,8 +59,8 @@ def check(
         raise TypeError("check() needs a path")
     assumed: dict[str, Any] = {
         "cache_lag_s": cache_lag_s,
-        "scheduler_profiles": scheduler_profiles,
-        "custom_controllers": custom_controllers,
+        "scheduler_profiles": list_names(scheduler_profiles),
+        "custom_controllers": list_names(custom_controllers),
     }
     jobs = available_processors()
     if len(names) == 1 and clock_skew_s is None:
@@ -68,13 +75,13 @@ def explore(
     scenario: Path | Callable[..., Model],
     *,
     node: str | None = None,
-    refines: Sequence[Path] = (),
-    forbid: Sequence[str] = (),
+    refines: Paths = (),
+    forbid: Names = (),
     keep_steps: bool = False,
     release: GivenRelease = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
-    **settings: int | bool | str,
+    **settings: Setting,
 ) -> Explored:
     """Visit every state of a small system.
 
@@ -92,12 +99,12 @@ def explore(
     how = How(
         available_processors(),
         keeps_steps=True,
-        refines=tuple(os.fspath(each) for each in refines),
+        refines=tuple(list_names(refines)),
         node=node,
         keeps_own_steps=keep_steps,
-        forbids=tuple(forbid),
+        forbids=tuple(list_names(forbid)),
     )
-    texts = [f"{key}={str(value).lower()}" for key, value in settings.items()]
+    texts = format_settings(settings)
     if release is not None:
         texts.append(f"release={release}".lower())
     limits = Limits(time_limit_s, memory_limit_mb)
@@ -121,10 +128,10 @@ def _locate_function(function: Callable[..., Model]) -> str:
 
 def manifests(
     *paths: Path,
-    events: Iterable[str] = (),
+    events: Names = (),
     deployed: Path | None = None,
     invariants: Mapping[str, str | Mapping[str, str]] | None = None,
-    accept: Iterable[Mapping[str, str]] = (),
+    accept: Mapping[str, str] | Iterable[Mapping[str, str]] = (),
     out: Path | None = None,
     suggestions: bool = True,
     time_limit_s: float | None = None,
@@ -143,13 +150,11 @@ def manifests(
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
-    try:
-        wanted = convert(settings | {"events": [events] if isinstance(events, str) else [*events]}, Settings)
-        accepted = [parse_configured(convert(each, Accept), "manifests()", None) for each in accept]
-    except InvalidKey as error:
-        raise InvalidInput("manifests()", None, error.describe()) from None
+    wanted = make_entry(Settings, "manifests", **settings, events=list_names(events))
+    entries = [accept] if isinstance(accept, Mapping) else accept
+    accepted = [parse_configured(make_entry(Accept, "manifests", **entry), "manifests()", None) for entry in entries]
     limits = Limits(time_limit_s, memory_limit_mb)
-    folder = None if out is None else os.fspath(out)
+    folder = format_path(out)
     results = check_applications(
         wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions
     )
@@ -184,8 +189,8 @@ def simulate(
     *,
     seed: int = 1,
     events: int = 10_000,
-    faults: Iterable[str] = (),
-    bugs: Iterable[str] = (),
+    faults: Names = (),
+    bugs: Names = (),
     liveness: bool = False,
     out: Path | None = None,
     time_limit_s: float | None = None,
@@ -201,14 +206,14 @@ def simulate(
     from kubeproof.conformance.systems.raft.simulation import simulate as simulate_raft
 
     limits = Limits(time_limit_s, memory_limit_mb)
-    target = None if out is None else os.fspath(out)
+    target = format_path(out)
     result = simulate_raft(
         "raft",
         nodes=nodes,
         seed=seed,
         events=events,
-        faults=[*faults],
-        bug=(*resolve_switches(bugs),),
+        faults=list_names(faults),
+        bug=(*resolve_switches(list_names(bugs)),),
         liveness=liveness,
         out=target,
         limits=limits,
@@ -231,9 +236,8 @@ def schedule(
     """
     from kubeproof.conformance.schedule.placement import place
 
-    files = [cluster] if isinstance(cluster, str | os.PathLike) else cluster
-    settings = None if config is None else os.fspath(config)
+    settings = format_path(config)
     return make_outcome(
         Placed,
-        place([os.fspath(file) for file in files], pod, settings, Limits(time_limit_s), None, release=read_release(release)),
+        place(list_names(cluster), pod, settings, Limits(time_limit_s), None, release=read_release(release)),
     )

@@ -7,16 +7,20 @@ result as an outcome. The campaign itself is in operators/.
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Sequence
 
+from kubeproof.conformance.library.arguments import (
+    Names,
+    format_path,
+    list_names,
+)
 from kubeproof.conformance.library.outcomes import Tested, make_outcome
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
 from kubeproof.conformance.report.operators import format_operator_result
+from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_release
-from kubeproof.conformance.run.verdict import InvalidInput
 
 
 def operator(
@@ -26,7 +30,7 @@ def operator(
     faults: int = 1,
     service_account: str | None = None,
     network: str = "loopback",
-    stubs: Sequence[str] = (),
+    stubs: Names = (),
     patience_s: float = PATIENCE_S,
     only: str | None = None,
     replay: str | None = None,
@@ -45,12 +49,10 @@ def operator(
     from kubeproof.conformance.operators.result import check_operator
 
     words = split_command(command)
-    try:
-        pattern = None if only is None else re.compile(only)
-    except re.error as error:
-        raise InvalidInput("only", None, f"expected a regular expression: {error}") from None
-    options = Options(faults, service_account, patience_s, pattern, replay, None if out is None else os.fspath(out), jobs)
-    options = options._replace(surroundings=Surroundings.parse(network, stubs), upgrade_from=(*split_command(upgrade_from),))
+    options = Options(faults, service_account, patience_s, read_pattern(only, "only"), replay, format_path(out), jobs)
+    options = options._replace(
+        surroundings=Surroundings.parse(network, list_names(stubs)), upgrade_from=(*split_command(upgrade_from),)
+    )
     if release is not None:
         options = options._replace(release=read_release(release))
     return make_outcome(

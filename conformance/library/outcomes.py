@@ -14,7 +14,12 @@ from typing import Any, Self, TypeVar
 import click
 import msgspec
 
+from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.results import ResultFormatter, format_result
+from kubeproof.conformance.run.details.failover import Excess, OutageTimes
+from kubeproof.conformance.run.details.timing import FailoverTimes
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import require_properties
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
@@ -100,7 +105,7 @@ class Explored(Outcome, frozen=True, kw_only=True):
     """An explored system: distinct and generated states, and the longest distance from the first state.
 
     `counterexample` is the Run of a shortest violation, which `evidence` describes step by step. `bounds` has all that have
-    dropped steps.
+    dropped steps, and `hazards` the ids of those that are reachable.
     """
 
     distinct: int = 0
@@ -111,6 +116,7 @@ class Explored(Outcome, frozen=True, kw_only=True):
     bounds: dict[str, Bound] = {}
     counterexample: str | None = None
     evidence: list[Evidence] = []
+    hazards: list[str] = []
 
 
 class Proved(Outcome, frozen=True, kw_only=True):
@@ -178,7 +184,7 @@ class Group(msgspec.Struct, frozen=True):
 
 
 class Tested(Outcome, frozen=True, kw_only=True):
-    """A tested operator. `covered` says which faults were tried, `coverage` counts the tests of each kind."""
+    """A tested operator or component. `covered` says which faults were tried, `coverage` counts the tests of each kind."""
 
     __test__ = False  # not for pytest to collect
 
@@ -191,6 +197,73 @@ class Tested(Outcome, frozen=True, kw_only=True):
     denied: list[dict[str, Any]] = []
     masks: list[str] = []
     notes: list[str] = []
+    hazards: list[dict[str, Any]] = []
+    differences: list[dict[str, Any]] = []
+
+
+class TestedServers(Outcome, frozen=True, kw_only=True):
+    """Tested API servers. `violations` and `hazards` are as in the JSON of `kubeproof conform apiserver`."""
+
+    __test__ = False
+
+    version: str | None = None
+    seed: int | None = None
+    requests: int = 0
+    faults: list[str] = []
+    violations: list[dict[str, Any]] = []
+    hazards: list[dict[str, Any]] = []
+    runs: list[str] = []
+
+
+class TestedStore(Outcome, frozen=True, kw_only=True):
+    """A tested store. `needs` are as in the JSON of `kubeproof conform store`."""
+
+    __test__ = False
+
+    version: str | None = None
+    needs: list[dict[str, Any]] = []
+
+
+class Outages(Outcome, frozen=True, kw_only=True):
+    """What one failure does to a control plane. `times["api-writes"].worst` is a bound in seconds, or None for never."""
+
+    failure: str | None = None
+    times: dict[str, OutageTimes] = {}
+    excesses: list[Excess] = []
+    notes: list[str] = []
+    assumptions_made: list[str] = []
+    not_modelled: list[str] = []
+
+
+class Timed(Outcome, frozen=True, kw_only=True):
+    """The seconds without a leader, and with two, for each component and kind of failure."""
+
+    components: dict[str, dict[str, FailoverTimes]] = {}
+    outage_survived: float | None = None
+
+
+class Replayed(Outcome, frozen=True, kw_only=True):
+    """A reproduced Run. `line` has the first event that differs."""
+
+    events: int = 0
+    line: int | None = None
+    evidence: list[Evidence] = []
+
+
+class Injected(Outcome, frozen=True, kw_only=True):
+    """A documented bug, with the verdicts when it is `on` and `off`, and the Run that shows it."""
+
+    reference: str = ""
+    on: Verdict | None = None
+    off: Verdict | None = None
+    counterexample: str | None = None
+
+
+class Compared(Outcome, frozen=True, kw_only=True):
+    """A compared implementation of Raft. `differences` are as in the JSON of `kubeproof compare`."""
+
+    states: int = 0
+    differences: list[dict[str, Any]] = []
 
 
 class Examined(Outcome, frozen=True, kw_only=True):
@@ -243,9 +316,15 @@ def has_property(outcome: Outcome, name: str) -> bool:
 
 def make_outcome(kind: type[Kind], result: Result, lines: ResultFormatter = format_result) -> Kind:
     """Convert a result to an outcome of this class. `lines` formats its text."""
-    return msgspec.convert(
-        result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(result, lines)}, kind
-    )
+    fields = result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(result, lines)}
+    if kind is Explored:
+        fields["hazards"] = [hazard.id for hazard in list_reachable_hazards(result)]
+    return msgspec.convert(fields, kind)
+
+
+def run_job(kind: type[Kind], job: Job, limits: Limits) -> Kind:
+    """Return the outcome of a job. Unlike on the command line, its exceptions reach the caller."""
+    return make_outcome(kind, job.judge(job.subject, limits), job.lines)
 
 
 def _format_plain_text(result: Result, lines: ResultFormatter) -> str:

@@ -1,0 +1,40 @@
+"""Converts the arguments of the library's functions to what the engines take."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from kubeproof.conformance.run.configuration import Decoded, InvalidKey, convert
+from kubeproof.conformance.run.verdict import InvalidInput
+
+Path = str | os.PathLike[str]
+Names = str | Iterable[str]
+Paths = Path | Iterable[Path]
+Setting = int | bool | str
+
+
+def list_names(given: Paths) -> list[str]:
+    """Return names or paths as a list. A text is one name, although Python can iterate over it."""
+    if isinstance(given, str | os.PathLike):
+        return [os.fspath(given)]
+    return [os.fspath(name) for name in given]
+
+
+def format_path(path: Path | None) -> str | None:
+    """Return an optional path as text."""
+    return None if path is None else os.fspath(path)
+
+
+def format_settings(settings: Mapping[str, Setting]) -> list[str]:
+    """Return settings as the arguments of `--set`."""
+    return [f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items()]
+
+
+def make_entry(type_: type[Decoded], function: str, /, **keys: Any) -> Decoded:
+    """Validate arguments like the same keys of kubeproof.toml. Raises InvalidInput."""
+    try:
+        return convert(keys, type_)
+    except InvalidKey as error:
+        raise InvalidInput(f"{function}()", None, error.describe()) from None

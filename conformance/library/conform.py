@@ -1,0 +1,174 @@
+"""The subcommands of `kubeproof conform` as Python functions, for the test suite of a component."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Mapping, Sequence
+from typing import Literal
+
+from kubeproof.conformance.jobs.apiserver import make_api_server_job
+from kubeproof.conformance.library.arguments import (
+    Names,
+    Path,
+    Paths,
+    format_path,
+    list_names,
+    make_entry,
+)
+from kubeproof.conformance.library.outcomes import (
+    Outcomes,
+    Tested,
+    TestedServers,
+    TestedStore,
+    run_job,
+)
+from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.releases import GivenRelease, read_release
+from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, StoreEntry
+
+
+def conform(
+    component: Literal["controller-manager", "scheduler"],
+    *plans: Path,
+    command: str | Sequence[Path] = (),
+    no_flags: bool = False,
+    forbid: Names = (),
+    custom_controllers: Names = (),
+    scripts: bool = False,
+    generate: int | None = None,
+    seed: int | None = None,
+    baseline: Path | None = None,
+    families: Names = (),
+    pairs: bool = False,
+    only: str | None = None,
+    replay: str | None = None,
+    patience_s: float = PATIENCE_S,
+    upgrade_from: str | Sequence[Path] = (),
+    release: GivenRelease = None,
+    out: Path | None = None,
+    jobs: int | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+) -> Outcomes[Tested]:
+    """Test an unmodified controller manager or scheduler with faults. There is a result for each plan.
+
+    The arguments are the options of the command, and the limits are for each plan. Raises InvalidInput.
+    """
+    from kubeproof.conformance.conform.components import COMPONENTS
+    from kubeproof.conformance.jobs.components import add_entry_options, list_component_jobs
+
+    require_known("component", [component], COMPONENTS)
+    entry = make_entry(
+        ComponentEntry,
+        "conform",
+        plans=list_names(plans),
+        command=split_command(command),
+        no_flags=no_flags,
+        forbid=list_names(forbid),
+        custom_controllers=list_names(custom_controllers),
+        scripts=scripts,
+        generate=generate,
+        seed=seed,
+        baseline=format_path(baseline),
+        families=list_names(families),
+        pairs=pairs,
+        only=only,
+        patience=patience_s,
+        upgrade_from=split_command(upgrade_from),
+    )
+    options = Options(replay=replay, out=format_path(out), jobs=jobs, release=None if release is None else read_release(release))
+    planned = list_component_jobs(component, entry, add_entry_options(options, entry))
+    return Outcomes(run_job(Tested, job, Limits(time_limit_s, memory_limit_mb)) for job in planned)
+
+
+def conform_apiserver(
+    command: str | Sequence[Path] = (),
+    *,
+    servers: int | None = None,
+    etcd: Path | None = None,
+    store: str | None = None,
+    faults: Names = (),
+    contexts: Names = (),
+    kubeconfig: Path | None = None,
+    custom_faults: Mapping[str, str] | None = None,
+    resources: Names = (),
+    objects: Paths = (),
+    no_races: bool = False,
+    duration_s: float = 2,
+    rounds: int = 1,
+    seed: int | None = None,
+    timeout_s: float = 30,
+    forbid: Names = (),
+    out: Path | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+) -> TestedServers:
+    """Test API servers with concurrent clients, enumerated races and faults.
+
+    The arguments are the options of `kubeproof conform apiserver`. Raises InvalidInput.
+    """
+    entry = make_entry(
+        ApiServerEntry,
+        "conform_apiserver",
+        command=split_command(command),
+        servers=servers,
+        etcd=format_path(etcd),
+        store=store,
+        faults=list_names(faults),
+        contexts=list_names(contexts),
+        kubeconfig=format_path(kubeconfig),
+        custom_faults=custom_faults or {},
+        resources=list_names(resources),
+        objects=list_names(objects),
+        no_races=no_races,
+        duration=duration_s,
+        rounds=rounds,
+        seed=seed,
+        timeout=timeout_s,
+        forbid=list_names(forbid),
+    )
+    folder = None if out is None else pathlib.Path(out)
+    job = make_api_server_job(entry, folder)
+    if folder:
+        folder.mkdir(parents=True, exist_ok=True)
+    return run_job(TestedServers, job, Limits(time_limit_s, memory_limit_mb))
+
+
+def conform_store(
+    endpoint: str,
+    *,
+    cacert: Path | None = None,
+    cert: Path | None = None,
+    key: Path | None = None,
+    user: tuple[str, str] | None = None,
+    compact: bool | None = None,
+    only: str | None = None,
+    timeout_s: float = 12,
+    duration_s: float = 10,
+    release: str | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+) -> TestedStore:
+    """Check whether a running store with etcd's API gives Kubernetes what it needs.
+
+    `user` is a name with its password. The other arguments are the options of `kubeproof conform store`. Raises InvalidInput.
+    """
+    from kubeproof.conformance.jobs.store import make_store_job
+    from kubeproof.conformance.record.etcd.client import User
+
+    entry = make_entry(
+        StoreEntry,
+        "conform_store",
+        endpoint=endpoint,
+        cacert=format_path(cacert),
+        cert=format_path(cert),
+        key=format_path(key),
+        compact=compact,
+        only=only,
+        timeout=timeout_s,
+        duration=duration_s,
+        release=release,
+    )
+    return run_job(TestedStore, make_store_job(entry, User(*user) if user else None), Limits(time_limit_s, memory_limit_mb))
