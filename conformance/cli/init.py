@@ -1,12 +1,14 @@
 """`kubeproof init`: writes a first configuration for a user's repository, so that `kubeproof verify` works right away.
 
-It looks for Helm charts, kustomizations, plain manifests and an operator, and names them in kubeproof.toml or
+It looks for manifests, an operator, control planes, plans for components and traces, and names them in kubeproof.toml or
 pyproject.toml. It only creates or appends, and never replaces what the user has written. With `--examples` it copies the inputs
 of the README instead.
 """
 
 from __future__ import annotations
 
+import glob
+import json
 import shutil
 from pathlib import Path
 
@@ -16,6 +18,7 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 
 RECORDINGS = """\
 # What `kubeproof verify` checks. Files may be patterns.
@@ -39,9 +42,9 @@ EXAMPLES = Path(__file__).with_name("examples")
 def init(examples: bool) -> int:
     """Set up kubeproof in your repository.
 
-    It writes what `kubeproof verify` checks here: Helm charts with their files of values, kustomizations and plain manifests, and
-    an operator, with a first plan from its chart and samples. That goes into the table [tool.kubeproof] of pyproject.toml, or
-    without that file into kubeproof.toml. If there is none of these, the table names the traces in the folder `traces`.
+    It writes what `kubeproof verify` checks here: Helm charts, kustomizations and plain manifests; an operator, with a first
+    plan; the files of `failover` and `conform`; and the traces in the folder `traces`. That goes into the table [tool.kubeproof]
+    of pyproject.toml, or without that file into kubeproof.toml.
 
     \b
     Example:
@@ -61,17 +64,17 @@ def init(examples: bool) -> int:
         text += MANIFESTS
         for application in applications:
             click.echo(make_printable(f"{name}: `kubeproof verify` explores {application}"))
+    for key, patterns in _find_inputs(folder).items():
+        text += f"{key} = {json.dumps(patterns, ensure_ascii=False)}\n"
+        click.echo(make_printable(f"{name}: `kubeproof verify` checks {', '.join(patterns)} ({key})"))
     text += _write_plan(folder, name)
     if text:
         _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
     click.echo(f"{FILE}: {TABLE} says what `kubeproof verify` checks")
-    if not any(folder.glob("traces/*.ndjson")):
-        click.echo(
-            "found no manifests, chart, kustomization, operator or trace: `kubeproof verify` fails until the table names one"
-        )
-        click.echo("`kubeproof init --examples` writes some to try")
+    click.echo("found no manifests, operator, control plane, plan or trace: `kubeproof verify` fails until the table names one")
+    click.echo("`kubeproof init --examples` writes some to try")
     return 0
 
 
@@ -83,6 +86,51 @@ def _find_applications(root: Path) -> list[str]:
 
     found = follow_owners(search_folder(root, Limits()), [str(root)], Limits(), ChartStore())
     return [application.name for application in found if application.may_have_pods()]
+
+
+def _find_inputs(root: Path) -> dict[str, list[str]]:
+    """Return the patterns of control planes, plans and traces, by their keys. Say why a file that resembles one is omitted."""
+    from kubeproof.conformance.cli import wrong_files
+    from kubeproof.conformance.failover.reading import read_question
+    from kubeproof.conformance.operators.plan import read_plan
+    from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
+
+    keys = {
+        wrong_files.CONTROL_PLANE: "failover",
+        wrong_files.CONTROLLER_PLAN: "conform.controller-manager.plans",
+        wrong_files.SCHEDULER_PLAN: "conform.scheduler.plans",
+    }
+    found: dict[str, list[str]] = {}
+    for path in map(str, read_tree(root, Limits()).files):
+        kind = wrong_files.recognise(path, Limits())
+        if kind is None or kind not in keys:
+            continue
+        try:
+            if kind is wrong_files.CONTROL_PLANE:
+                read_question([path], Limits())
+            else:
+                read_plan(path)
+        except InvalidInput as error:
+            click.echo(make_printable(f"{path} looks like {kind.noun}, but is not added: {error}"))
+        else:
+            found.setdefault(keys[kind], []).append(glob.escape(path))
+    if traces := _find_traces(root):
+        found["check"] = traces
+    return found
+
+
+def _find_traces(root: Path) -> list[str]:
+    """Return a pattern for each suffix in the folder `traces` whose files are all traces, and the other traces by name."""
+    from kubeproof.conformance.check.check import detect_format
+
+    traces = {path for path in root.glob("traces/*") if detect_format(str(path), Limits())}
+    patterns = set()
+    for path in traces:
+        pattern = f"traces/*{glob.escape(path.suffix)}"
+        if not path.suffix or not traces.issuperset(root.glob(pattern)):
+            pattern = glob.escape(str(path))
+        patterns.add(pattern)
+    return sorted(patterns)
 
 
 def _write_plan(folder: Path, configuration: str) -> str:

@@ -82,7 +82,7 @@ def test_an_error_in_a_worker_keeps_its_location_and_traceback(run, make_error):
 
     with pytest.raises((KeyError, RuntimeError), match="in crash_in_worker") as raised:
         run(lambda *_: exit_code(map(crash_in_worker, [1])))
-    assert "set(verdicts)" in read_named_line(report_internal_error(raised.value))
+    assert "max(verdicts" in read_named_line(report_internal_error(raised.value))
 
 
 def test_a_served_cluster_fails_in_the_end_if_a_component_has_crashed(monkeypatch):

@@ -266,7 +266,7 @@ def test_a_schema_that_reads_a_value_makes_the_verdict_unknown(server, code, sch
     result = server.check()
     assert result.verdict == "unknown"
     assert result.message.startswith(f"line 5: request 1: POST {WIDGETS}: the response may depend on a hidden value")
-    assert not result.details["properties"]
+    assert result.details["properties"] == {"same_answers": "unknown"}
 
 
 def test_a_policy_that_reads_a_value_makes_the_verdict_unknown(server):
