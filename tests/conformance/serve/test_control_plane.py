@@ -270,12 +270,11 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) 
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=60).verdict is Verdict.HOLDS
 
 
-def test_a_rule_that_cannot_read_an_object_is_not_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_rule_that_fails_on_a_valid_object_is_an_internal_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rule = load_all_rules()["surge_is_kept"]
     monkeypatch.setitem(load_all_rules(), rule.id, rule._replace(holds=lambda write, _: write.creates or write.value["absent"]))
-    result = checked(tmp_path / "run", run_of_rollout())
-    assert (result.verdict, rule.id in result.details["properties"]) == (Verdict.HOLDS, False)
-    assert "deployment-controller updates ReplicaSet default/web-" in result.details["not_judged"][rule.id]
+    with pytest.raises(KeyError, match="absent"):
+        checked(tmp_path / "run", run_of_rollout())
 
 
 def test_a_run_with_a_wrong_time_is_invalid(tmp_path: Path) -> None:
