@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from fractions import Fraction
 from typing import Literal
 
@@ -65,7 +66,7 @@ def failover_time(
 
 
 def _read_timer(name: str, given: str | float) -> Fraction:
-    try:
-        return parse_duration(given)
-    except ValueError as error:
-        raise InvalidInput(name, None, str(error)) from None
+    with suppress(ValueError):
+        if seconds := parse_duration(given):
+            return seconds
+    raise InvalidInput(name, None, f"expected a positive duration, such as 15s, got {given!r}")
