@@ -29,6 +29,7 @@ from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Pr
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.details.raft import InteractionDetails
+from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -98,6 +99,9 @@ def _format_main_violation(result: Result) -> Iterator[str]:
         yield outcome
     if rejection.guard:
         yield _format_guard(rejection.guard)
+    if result.verdict is Verdict.HOLDS and isinstance(result.details, ReplayDetails):
+        yield from detail([item.what for item in get_evidence(result)], "step", result.details.steps or None)
+        return
     line = get_line(result)
     for item in sort_evidence_by_time(get_evidence(result), result):
         # The message already describes the violating line, except by the paper's rules, where that has a sentence of its own.
