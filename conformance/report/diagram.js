@@ -6,7 +6,8 @@ function diagram(place) {
   const run = JSON.parse(place.querySelector("script").textContent);
   const { actors, events, arrows, phases } = run;
   const texts = events.map((event) => JSON.stringify([actors[event.actor], event.action, event.sentence, event.args, event.message, event.states]).toLowerCase());
-  const shownBy = actors.map((name) => events.flatMap((event, number) => (Object.hasOwn(event.states, name) ? [number] : [])));
+  const holders = [...new Set([...actors, ...events.flatMap((event) => Object.keys(event.states))])];  // a Lease has a state, but no lane
+  const shownBy = holders.map((name) => events.flatMap((event, number) => (Object.hasOwn(event.states, name) ? [number] : [])));
   const links = [...place.closest(".drawn").querySelectorAll(".evidence button")];
   const eventOf = ({ dataset }) => (dataset.step ? Number(dataset.step) : events.findIndex((event) => event.line === Number(dataset.line)));
   const targets = links.map(eventOf);
@@ -25,15 +26,15 @@ function diagram(place) {
   const fit = () => {
     const longest = Math.max(...actors.map((name) => name.length));
     names = Math.max(NAMES_MIN, Math.min(longest * LETTER + 12, lanes.clientWidth / 4));
-    spacing = Math.max(STEP_MIN, Math.min(STEP_MAX, (lanes.clientWidth - names - 30) / events.length));
-    all.style.width = `${names + events.length * spacing + 30}px`;
+    spacing = Math.max(STEP_MIN, Math.min(STEP_MAX, (lanes.clientWidth - names) / (events.length + 1)));
+    all.style.width = `${names + (events.length + 1) * spacing}px`;
     draw();
   };
   const picture = svg("svg", { height, role: "img", "aria-label": "space-time diagram" });
   all.append(picture); lanes.append(all); place.append(bar, lanes, below);
 
   const matches = (number) => !wanted || texts[number].includes(wanted);
-  const x = (number) => names + number * spacing - lanes.scrollLeft + spacing / 2, y = (actor) => TOP + actor * LANE + 27;
+  const x = (number) => names + number * spacing - lanes.scrollLeft + spacing, y = (actor) => TOP + actor * LANE + 27;
 
   function draw() {
     const visible = lanes.clientWidth, first = Math.max(0, Math.floor((lanes.scrollLeft - names) / spacing)), last = Math.min(events.length, first + Math.ceil((visible + names) / spacing) + 1);
@@ -63,7 +64,7 @@ function diagram(place) {
       const { label, actor } = events[number], fits = label.length * LABEL_LETTER < spacing;
       // Neighbouring labels alternate between two lines, so that each has the width of two steps.
       const hasNeighbour = [number - 1, number + 1].some((other) => events[other]?.actor === actor && events[other].label && (!fits || events[other].label.length * LABEL_LETTER >= spacing));
-      const text = shortened(label, Math.floor((number ? 2 * spacing - 2 : spacing) / LABEL_LETTER));
+      const text = shortened(label, Math.floor((2 * spacing - 2) / LABEL_LETTER));
       if (label) parts.push(svg("text", { class: "label", x: x(number), y: y(actor) + (hasNeighbour && number % 2 ? 29 : 18), "data-event": number }, text));
       if (run.hasSteps) parts.push(svg("text", { class: "step", x: x(number), y: 15, "data-event": number }, String(run.first + number + 1)));
     }
@@ -78,7 +79,7 @@ function diagram(place) {
   function select(number) {
     now = Math.max(0, Math.min(events.length - 1, number));
     const left = names + now * spacing;
-    if (left < lanes.scrollLeft + names + 20 || left > lanes.scrollLeft + lanes.clientWidth - 40) lanes.scrollLeft = left - lanes.clientWidth / 2;
+    if (left < lanes.scrollLeft + names + 20 || left > lanes.scrollLeft + lanes.clientWidth - 2 * spacing) lanes.scrollLeft = left - lanes.clientWidth / 2;
     const top = y(events[now].actor);
     if (top < lanes.scrollTop + 20 || top > lanes.scrollTop + lanes.clientHeight - 20) lanes.scrollTop = top - lanes.clientHeight / 2;
     position.textContent = `${run.hasSteps ? "step" : "event"} ${run.first + now + 1} of ${run.ends ? "" : "the first "}${run.first + events.length}`;
@@ -102,7 +103,7 @@ function diagram(place) {
       raw.append(element("summary", {}, "JSON"), ...parts);
       what.append(raw);
     } else what.append(...parts);
-    const states = actors.flatMap((name, actor) => {
+    const states = holders.flatMap((name, actor) => {
       const shown = shownBy[actor].filter((number) => number <= now);
       return shown.length ? [stateOf(name, events[shown.at(-1)].states[name], events[shown.at(-2)]?.states[name], shown.at(-1) === now)] : [];
     });

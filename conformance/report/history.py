@@ -29,7 +29,7 @@ AFTER_VIOLATION = 100
 """The number of lines after the violation that are kept of a long trace."""
 ROLES = {"StateLeader": "leader", "StateCandidate": "candidate", "StatePreCandidate": "candidate"}
 ROLES |= {"leader": "leader", "candidate": "candidate", "pre_candidate": "candidate"}
-PHRASES = {"leads": "leader", "paused": "paused", "crashed": "down", "down": "down"}
+PHRASES = {"is leader": "leader", "leads": "leader", "paused": "paused", "crashed": "down", "down": "down"}
 """Phases in the states of explored components, which are described in words."""
 
 

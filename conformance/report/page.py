@@ -79,7 +79,9 @@ class Section(NamedTuple):
         if incident := get_incident(self.result):
             return [*incident.summary, *sentences]
         if isinstance(details, BugDetails) and details.story:
-            return [*sentences, f"With the bug: {details.violation}"]
+            if self.result.verdict is Verdict.HOLDS:
+                sentences = [f"The documented bug is found: it violates {self.result.property}. Without it, nothing is found."]
+            return [*sentences, f"With the bug: {details.violation}", f"cause: {details.fault}; source: {details.reference}"]
         return [summarize_hazards(self.result), *sentences]
 
     @property

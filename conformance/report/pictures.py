@@ -30,6 +30,9 @@ from kubeproof.conformance.run.details.proof import ProofDetails, SpecificationS
 from kubeproof.conformance.run.run import SPECIFICATION
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
+LABELS = (LABEL, "verb", "op", "method", "code")
+"""The arguments that say more about an event than its action, which is the same for all requests."""
+
 
 class Picture(NamedTuple):
     """At most one kind of picture, and the file that it shows."""
@@ -139,7 +142,7 @@ def _tabulate_states(history: History) -> list[SpecificationState]:
 def _lay_out_events(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
     """Return a space-time diagram as the JSON that diagram.js reads. `causes` are the lines of the evidence."""
     actors = history.actors
-    actors += sorted({actor for event in history.events for actor in history.state_after(event)}.difference(actors))
+    actors += sorted({phase.actor for phase in history.phases if phase.actor}.difference(actors))
     lane_of = {actor: number for number, actor in enumerate(actors)}
     events = []
     for line, event in zip(history.lines, history.events, strict=True):
@@ -148,7 +151,7 @@ def _lay_out_events(history: History, violation: int | None, causes: Collection[
             {
                 "actor": lane_of[event.actor],
                 "action": event.action,
-                "label": str(args.get(LABEL, event.action)),
+                "label": next((str(args[name]) for name in LABELS if name in args), event.action),
                 "sentence": history.sentence(event),
                 "line": line,
                 "time": event.time_ms,
