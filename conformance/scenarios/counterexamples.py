@@ -36,7 +36,7 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
     if command := _suggest_command(path, header, model):
         details.events = sum(1 for _ in RunReader[Event](path))
         reason = f"the Run is drawn but not checked, which needs your code: {command}"
-        return report_gap(path, "check", Gap(GapKind.UNCHECKED, reason), details)
+        return report_gap(path, "check", Gap(GapKind.UNREAD, reason), details)
 
     result = replay(path, limits, model=model if needs_model(header) else None)
     replayed = result.get_details(ReplayDetails)

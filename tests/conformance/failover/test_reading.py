@@ -5,8 +5,10 @@ from math import inf
 
 import pytest
 
+from kubeproof.conformance.failover.description import Description
 from kubeproof.conformance.failover.reading import read_question
 from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.failover.clusters import MANAGER, SCHEDULER, read
@@ -133,3 +135,8 @@ def test_without_an_endpoint_kubeadm_uses_the_first_node(tmp_path):
 def test_what_a_dump_leaves_open_is_named(tmp_path, objects, doubt):
     [text] = read_question(write_dump(tmp_path, *objects), Limits()).unmodelled
     assert doubt in text
+
+
+def test_a_wrong_name_is_told_the_table_that_its_key_also_takes():
+    with pytest.raises(InvalidInput, match=r"one of managed, stacked, \{external: \.\.\.\}, got 'STACKED'"):
+        convert({"etcd": "STACKED"}, Description)

@@ -10,10 +10,13 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.catalogue import MODELS
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.report.history import read_history
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.scenarios.track_record import find_skip_reason
+from tests import commands
 from tests.conformance.proofs.test_custom import COUNTER, HEAD, QUEUE
 from tests.conformance.scenarios.test_replay import ARRIVES, WHEEL
+from tests.recorded import TESTDATA, needs_recordings
 
 pytestmark = pytest.mark.long
 pytest.importorskip("jinja2")
@@ -148,3 +151,30 @@ def test_manifests():
 def test_a_simulation(arguments):
     invoke("simulate", *arguments.split(), "--out", "run")
     assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
+
+
+def test_the_leaders_of_an_election_have_their_bands():
+    history = read_history(find("explore", "election-no-fencing")["counterexample"])
+    assert {phase.actor for phase in history.phases if phase.kind == "leader"} == {"a", "b"}
+
+
+@pytest.mark.skipif(shutil.which("etcd") is None, reason="no etcd is installed")
+def test_a_recording_of_etcd_is_checked():
+    assert CliRunner().invoke(cli, ["record", "etcd", "--operations", "20", "--out", "run"]).exit_code == 0
+    assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
+    Path("run").write_text(Path("run").read_text().replace('"revision":2}', '"revision":99}'))
+    assert draw("replay", "run")[0] == draw("report", "run")[0] == "violated"
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(shutil.which("kubectl") is None, reason="no kubectl is installed")
+def test_a_served_cluster(tmp_path):
+    done = commands.run(["serve", "--out", "run", "--", "kubectl", "create", "configmap", "a"], tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
+
+
+@needs_recordings
+def test_a_history_of_conform_apiserver_is_checked():
+    run = TESTDATA / "stored/c38782bc/apiserver-pages.ndjson"
+    assert draw("replay", run) == draw("report", run) == ("violated", "list_consistent", "run")
