@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
     find_unsteady,
     vary_fields,
 )
-from kubeproof.conformance.systems.kubernetes.explain.versions import NO_START, Version
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_START, Version
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     DAEMON_SETS,
@@ -238,6 +238,8 @@ class World(Cache):
             return {STATUS} if resource == PODS and version.value and not store.has_kubelets else set()
         if not version.lack and not version.value:
             return set()
+        if version.lack == NO_MATCH:
+            return {ANYTHING}
         versions = store.list_versions(resource, key)
         position = versions.index(version)
         later = versions[position + 1 :]

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.store import Summary
-from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION, NO_START, Version, shows_unlogged_write
+from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION, NO_MATCH, NO_START, Version, shows_unlogged_write
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mention, Mentions
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import ObjectList, Snapshot
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Span
@@ -47,6 +47,8 @@ class _State(NamedTuple):
     """That of its list."""
     value: Object
     place: int
+    lack: str
+    """What it lacks as a stand-in: only what the logged writes have overwritten, or anything."""
 
 
 class Baseline:
@@ -85,7 +87,7 @@ class Baseline:
                 created = seconds(value["metadata"]["creationTimestamp"])
                 began = created if created > since and not mention else -inf
                 value = value | {"metadata": value["metadata"] | {"resourceVersion": ANY_REVISION}}
-                versions[resource, key] = Version(call, began, began, 0, 0, value, NO_START)
+                versions[resource, key] = Version(call, began, began, 0, 0, value, state.lack)
         return Summary(versions, set(), [])
 
     def get_listed(self, trust: Trust) -> dict[tuple[Resource, str], float]:
@@ -126,7 +128,9 @@ class Baseline:
                 trust = Trust.STAND_IN
             known = self._states.get((listed.resource, key))
             if known is None or (known.trust, known.revision) < (trust, listed.revision):
-                self._states[listed.resource, key] = _State(trust, listed.revision, value, place)
+                is_logged = mention and self._first.at <= read_revision(value) <= self._span.last_revision
+                lack = NO_START if is_logged and not is_edited else NO_MATCH
+                self._states[listed.resource, key] = _State(trust, listed.revision, value, place, lack)
         self._add_scopes(snapshot, doubted, most)
 
     def _assess(self, listed: ObjectList, key: Key, mention: Mention | None) -> Trust:
