@@ -5,11 +5,14 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Sequence
 from importlib import import_module
-from importlib.abc import InspectLoader, MetaPathFinder
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from pathlib import Path
 from types import CodeType, ModuleType
+from typing import TYPE_CHECKING, cast
+
+if TYPE_CHECKING:
+    from importlib.abc import InspectLoader  # With importlib.resources, it would slow down the start of every command.
 
 _LOGS = "conformance.systems.kubernetes.logs"
 _FOLDERS_OF_LOGS = {
@@ -193,16 +196,17 @@ def _add_old_names(module: ModuleType) -> None:
         setattr(module, old, getattr(module, new))
 
 
-class _MovedFinder(MetaPathFinder):
+class _MovedFinder:
     def find_spec(self, name: str, _path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
         today = moved_to(name)
         found = None if today is None else find_spec(today)
         if found is None:
             return None
-        return ModuleSpec(name, _MovedLoader(found), origin=found.origin, is_package=found.submodule_search_locations is not None)
+        loader = cast("InspectLoader", _MovedLoader(found))
+        return ModuleSpec(name, loader, origin=found.origin, is_package=found.submodule_search_locations is not None)
 
 
-class _MovedLoader(InspectLoader):
+class _MovedLoader:
     """Loads the module itself, not a copy: what is changed or compared under one name is so under the other."""
 
     def __init__(self, found: ModuleSpec) -> None:
@@ -227,13 +231,11 @@ class _MovedLoader(InspectLoader):
 
     def get_code(self, _fullname: str) -> CodeType | None:
         """The code, for `python -m`."""
-        assert isinstance(self._found.loader, InspectLoader)
-        return self._found.loader.get_code(self._found.name)
+        return cast("InspectLoader", self._found.loader).get_code(self._found.name)
 
     def get_source(self, _fullname: str) -> str | None:
         """The text, for tracebacks."""
-        assert isinstance(self._found.loader, InspectLoader)
-        return self._found.loader.get_source(self._found.name)
+        return cast("InspectLoader", self._found.loader).get_source(self._found.name)
 
 
 def install_finder() -> None:

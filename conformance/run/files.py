@@ -14,7 +14,6 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from secrets import token_hex
 from typing import BinaryIO
 
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -94,7 +93,7 @@ def _open_temporary(target: Path) -> tuple[BinaryIO, Path | None]:
 
 def _link_unnamed(file: BinaryIO, target: Path) -> Path:
     """Give an unnamed file a temporary name in the target's folder."""
-    name = f".{target.name}.{token_hex(4)}"
+    name = f".{target.name}.{os.urandom(4).hex()}"
     folder = os.open(target.parent, os.O_RDONLY)
     try:
         os.link(OPEN_FILES / str(file.fileno()), name, dst_dir_fd=folder)  # without a descriptor, Python links the link itself
