@@ -175,6 +175,11 @@ MAPS = {name: next(first.maps[name] for first in SUBJECTS if name in first.maps)
 OF_KUBERNETES = tuple(name for name, model in MODELS.items() if model.startswith("conformance.systems.kubernetes."))
 """The systems in which the reference stands in for Kubernetes. Their models take a `release`."""
 SIMULATIONS = {subject.name: subject.simulation for subject in SUBJECTS if subject.simulation is not None}
+FORMAT_NAMES = (
+    *("run", "etcd-raft", "raft-facts", "etcd-answers", "etcd-report", "etcdctl", "kubernetes-answers"),
+    *("porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store", "kubernetes"),
+)
+"""The names of `load_formats`, for which `--help` need not load them."""
 
 
 def load_model_factory(name: str) -> Callable[..., Model]:

@@ -2,8 +2,9 @@
 
 main.py lists the commands, most of which have a module of their name. A command only parses its options, imports its engine,
 and passes a function that checks one input to a Report (output.py), which prints each result and returns the exit code.
-options.py has the shared options. junit.py, sarif.py and annotations.py write results for CI systems. The docstring of a
-command is its `--help`, from which docs/reference/commands.md is generated.
+options.py has the shared options, and command.py the class of all commands. Help and completion read the manual (manual.py).
+junit.py, sarif.py and annotations.py write results for CI systems. The docstring of a command is its `--help`, from which
+docs/reference/commands.md is generated.
 """
 
 import sys

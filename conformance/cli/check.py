@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from kubeproof.conformance.catalogue import FORMAT_NAMES
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
-from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, jobs_option, release_option
+from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, jobs_option, make_release_option
 from kubeproof.conformance.cli.output import CheckInput, Report
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -30,16 +31,10 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-def _list_format_names() -> list[str]:
-    from kubeproof.conformance.catalogue import load_formats
-
-    return list(dict.fromkeys(row.name for row in load_formats()))
-
-
 _OPTIONS = (
     click.argument("paths", metavar="PATH...", nargs=-1, required=True),
     click.option(
-        "--format", "format_", type=OneOf(_list_format_names), help="The format. By default it is recognised by content."
+        "--format", "format_", type=OneOf(lambda: FORMAT_NAMES), help="The format. By default it is recognised by content."
     ),
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
     click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
@@ -71,7 +66,7 @@ _OPTIONS = (
         help="Check this controller, kube-scheduler or `all` by the rules only, not against the reference. Repeatable.",
     ),
     jobs_option,
-    release_option,
+    make_release_option("that of the recording"),
     cluster_option,
     add_engine_options,
 )

@@ -57,7 +57,12 @@ class Command(click.Command):
                     times = "twice" if len(values) == 2 else f"{len(values)} times"
                     # The values are not repeated, since one may have a password.
                     print_text([f"Warning: {flag} is given {times}, and only its last value counts"], sys.stderr)
-        return super().parse_args(ctx, args)
+        ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
+        surplus = super().parse_args(ctx, args)
+        if surplus and not ctx.resilient_parsing:
+            problem = f"Got unexpected extra argument ({make_printable(' '.join(surplus))})"
+            ctx.fail("; ".join([problem, *_list_hints(ctx, surplus)]))
+        return surplus
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command. If it has rejected an input, name the commands that read its files."""
@@ -101,7 +106,7 @@ class Command(click.Command):
         common = []
         for option in self.get_params(ctx):
             if isinstance(option, click.Option) and (record := option.get_help_record(ctx)):
-                if is_common(option) or option.name == "help":
+                if is_common(option) or "--help" in option.opts:
                     common.append(record)
                 else:
                     own.append(record)
@@ -123,10 +128,10 @@ def note_rejection() -> None:
         context.meta[HAS_REJECTED] = True
 
 
-def _list_hints(context: click.Context) -> list[str]:
+def _list_hints(context: click.Context, surplus: Sequence[str] = ()) -> list[str]:
     from kubeproof.conformance.cli.wrong_files import list_hints
 
-    return [make_printable(hint) for hint in list_hints(context)]
+    return [make_printable(hint) for hint in list_hints(context, surplus)]
 
 
 def is_common(option: click.Parameter) -> bool:

@@ -29,7 +29,7 @@ from kubeproof.conformance.scenarios.entries import (
 @click.option(
     "--seeds", type=click.IntRange(0, 1000), default=3, show_default=True, metavar="N", help="Simulate each failure N times."
 )
-@click.option("--release", metavar="VERSION", help="Your version of Kubernetes, in place of the one in the files.")
+@click.option("--release", metavar="VERSION", help="Your version of Kubernetes. Default: that of the files, or 1.36.")
 @add_engine_options
 def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | None, report: Report) -> int:
     """What each failure does to your control plane, and for how long.

@@ -81,7 +81,12 @@ def find_entries(id_: str, entries: Sequence[Entry] = ()) -> list[Entry]:
     for scope in scopes:
         found = [entry for entry in found if scope in (Path(entry.page).stem, entry.section)] or found
     kinds = [*manual.KINDS]
-    return sorted(found, key=lambda entry: (kinds.index(entry.kind), not entry.page.startswith("reference/")))
+
+    def rank(entry: Entry) -> tuple[bool, int, bool]:
+        is_alias = "aliases" in entry.headings and entry.ids[0] != name
+        return is_alias, kinds.index(entry.kind), not entry.page.startswith("reference/")
+
+    return sorted(found, key=rank)
 
 
 def _format_entry(entry: Entry) -> list[str]:

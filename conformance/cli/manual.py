@@ -64,7 +64,7 @@ class Entry(NamedTuple):
             if "://" not in target:
                 file = target.partition("#")[0] or Path(self.page).name
                 target = os.path.normpath(Path(self.page).parent / file)
-            return f"{words} ({target})"
+            return target if words in self.headings else f"{words} ({target})"
 
         cells = _split_row(re.sub(r"\[([^\[\]]+)\]\(([^ )]+)\)", expand, self.row))
         return {heading: cell for heading, cell in zip(self.headings[1:], cells[1:], strict=False) if cell}

@@ -19,12 +19,13 @@ from click.core import ParameterSource
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import (
+    MIX,
     add_engine_options,
     add_pairs_option,
     cluster_option,
     make_jobs_option,
+    make_release_option,
     parse_pattern,
-    release_option,
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.operators import add_releases, make_operator_job
@@ -57,7 +58,7 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @click.option(
         "--upgrade-from", metavar="OLDER", help="Also test an upgrade from this command, after each of its steps and writes."
     )
-    @release_option
+    @make_release_option(f"that of the plan, or {MIX}; `conform` compares a component with its own")
     @cluster_option
     @add_engine_options
     @wraps(command)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import tempfile
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial, wraps
@@ -33,7 +32,6 @@ from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.jobs.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
-from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.impl.release import MIXED, SUPPORTED, Release
@@ -41,6 +39,7 @@ from kubeproof.impl.release import MIXED, SUPPORTED, Release
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
+MIX = f"a {MIXED.label.partition(':')[0]}"
 MEBIBYTES = {"K": 1 / 1024, "M": 1, "G": 1024, "T": 1024**2}
 Decorator = Callable[[Callable[..., int]], Callable[..., int]]
 
@@ -110,6 +109,8 @@ def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
         required: tuple[str, ...] = (),
         **arguments: Any,
     ) -> int:
+        from kubeproof.conformance.run.files import write_atomically
+
         if page is not None:
             require_extra()
         with ExitStack() as stack:
@@ -200,6 +201,8 @@ def create_out_folder(folder: Path | None) -> None:
 
 def keep_runs_in(folder: Path | None) -> None:
     """Create the folder of `--out`, if there is one, and make the engines write their Runs into new folders there."""
+    import tempfile
+
     create_out_folder(folder)
     if folder is not None:
         tempfile.tempdir = str(folder)
@@ -225,14 +228,18 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
     return None if text is None else read_release(text, "--release")
 
 
-release_option = click.option(
-    "--release",
-    metavar="VERSION",
-    callback=_parse_release,
-    shell_complete=make_completer(lambda: SUPPORTED),
-    help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. "
-    f"Default: a {MIXED.label.partition(':')[0]}.",
-)
+def make_release_option(default: str = MIX) -> Decorator:
+    """Return `--release`. Without it, the command receives None."""
+    return click.option(
+        "--release",
+        metavar="VERSION",
+        callback=_parse_release,
+        shell_complete=make_completer(lambda: SUPPORTED),
+        help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. Default: {default}.",
+    )
+
+
+release_option = make_release_option()
 cluster_option = _common_option(
     "--ray",
     "cluster",

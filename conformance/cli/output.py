@@ -139,7 +139,7 @@ def count_inputs(subjects: Sequence[Input]) -> Iterator[Input]:
 def _may_be_wrong_file(result: Result) -> bool:
     """Return whether an input was rejected, or has had nothing to check."""
     if result.verdict is Verdict.UNKNOWN and not list_checked(result):
-        return all(gap.kind in (GapKind.UNREAD, GapKind.UNCHECKED) for gap in result.gaps)
+        return all(gap.kind in (GapKind.UNREAD, GapKind.UNCHECKED, GapKind.UNSETTLED) for gap in result.gaps)
     return result.verdict is Verdict.INVALID
 
 

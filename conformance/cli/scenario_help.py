@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from textwrap import wrap
 
 import click
 
@@ -18,6 +19,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 PAGES = {"failover": "failover.md"}
 """The page that explains the settings of a system, with its faults and workloads."""
 EXAMPLES = 2
+KEYS_WIDTH = 40
 
 
 def print_scenarios(words: Sequence[str], group: str | None, report: Report) -> None:
@@ -61,12 +63,12 @@ def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
         formatter.write_text(_describe(scenario)["description"])
     with formatter.section("Settings (--set KEY=VALUE)"):
         meanings = {id_: _read_meaning(entry) for entry in explained if entry.kind == "setting" for id_ in entry.ids}
-        settings = {entry.ids[0]: entry.read_cells() for entry in manual.list_settings(scenario.ids)}
+        by_meaning = defaultdict(list)
+        for setting in manual.list_settings(scenario.ids):
+            [key] = setting.ids
+            by_meaning[meanings.get(key) or _describe_values(setting)].append(key)
         formatter.write_dl(
-            [
-                (key, cells.get("choices") or meanings.get(key) or _name_type(cells.get("default", "")))
-                for key, cells in settings.items()
-            ]
+            [(line, meaning) for meaning, keys in by_meaning.items() for line in wrap(", ".join(keys), KEYS_WIDTH)], KEYS_WIDTH
         )
     for key in ("fault", "workload"):
         if rows := [(", ".join(entry.ids), _read_meaning(entry)) for entry in explained if entry.kind == key]:
@@ -78,7 +80,11 @@ def _read_meaning(entry: Entry) -> str:
     return next(iter(entry.read_cells().values()))
 
 
-def _name_type(default: str) -> str:
+def _describe_values(setting: Entry) -> str:
+    cells = setting.read_cells()
+    if "choices" in cells:
+        return cells["choices"]
+    default = cells.get("default", "")
     if default.isdigit():
         return "a number"
     return "true, false" if default in ("true", "false") else "text"

@@ -22,11 +22,12 @@ from kubeproof.conformance.cli.completion import (
     select_settings,
 )
 from kubeproof.conformance.cli.options import (
+    MIX,
     add_engine_options,
     cluster_option,
     jobs_option,
     make_list_option,
-    release_option,
+    make_release_option,
     require_distinct_settings,
 )
 from kubeproof.conformance.cli.output import Report
@@ -82,7 +83,7 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
 )
 @click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")
 @click.option("--out", type=click.Path(dir_okay=False), metavar="FILE", help="Write the Run to FILE.")
-@release_option
+@make_release_option(f"1.36, and with --bug {MIX}")
 @jobs_option
 @cluster_option
 @add_engine_options
@@ -101,8 +102,7 @@ def simulate(
 
     `raft` is a cluster of Raft members, `etcd` one of etcd with its clients, `cluster` a whole control plane with its nodes and
     users. The same arguments give the same Run, byte for byte. A violation is kept: at --out, or else in a temporary folder. For
-    an unknown fault, bug or option the error lists the known ones. Without --release or --bug, `cluster` is not the mix, but the
-    release of the reference's API.
+    an unknown fault, bug or option the error lists the known ones.
 
     \b
     Examples:

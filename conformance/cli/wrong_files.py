@@ -11,7 +11,7 @@ import json
 import os
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -44,7 +44,7 @@ OF_RUNS = ("replay", "report", "show", "export")
 OF_PLANS = ("conform controller-manager", "conform scheduler")
 SAMPLE_FACT = '{"node":"a","fact":"vote","term":1,"vote":"b"}'
 
-MANIFESTS = Kind("manifests", "try `kubeproof manifests FILE`", OF_OBJECTS, ("failover", *OF_TRACES))
+MANIFESTS = Kind("manifests", "try `kubeproof manifests FILE`", OF_OBJECTS, ("failover",))
 APPLICATION = Kind("a part of a chart or a kustomization", "try `kubeproof manifests FOLDER`")
 DUMP = Kind(
     "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), OF_TRACES
@@ -77,9 +77,12 @@ OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names
 FILE_OPTIONS = {"--from", "--pod", "--cluster", "--apply", "--scheduler-config", "--model"}
 
 
-def list_hints(context: click.Context) -> Iterator[str]:
-    """Yield a sentence for each file on the command line that is of a kind which the command does not read there."""
-    inputs = _list_inputs(context)
+def list_hints(context: click.Context, surplus: Sequence[str] = ()) -> Iterator[str]:
+    """Yield a sentence for each file on the command line that is of a kind which the command does not read there.
+
+    `surplus` are the arguments for which it has no place at all.
+    """
+    inputs = [("", path) for path in surplus] or _list_inputs(context)
     limits = Limits(TIME_LIMIT_S)
     for reader, path in inputs:
         kind = recognise(path, limits)

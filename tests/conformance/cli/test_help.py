@@ -12,11 +12,12 @@ import pytest
 from click.shell_completion import get_completion_class
 from click.testing import CliRunner
 
-from kubeproof.conformance.catalogue import MAPS, load_known_bugs
-from kubeproof.conformance.cli import manual
+from kubeproof.conformance.catalogue import FORMAT_NAMES, MAPS, load_formats, load_known_bugs
+from kubeproof.conformance.cli import manual, record
 from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.record.etcd.record import FAULTS as RECORDED_FAULTS
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
 from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
@@ -120,6 +121,11 @@ def test_the_list_of_scenarios_is_searched():
     assert all("restarts" in row["description"] for row in rows)
 
 
+def test_the_names_in_help_texts_are_those_of_the_engines():
+    assert {row.name for row in load_formats()} == set(FORMAT_NAMES)
+    assert tuple(RECORDED_FAULTS) == record.FAULTS
+
+
 def complete(shell, line):
     register_shells()
     *words, incomplete = line.split(" ")
@@ -173,5 +179,5 @@ for name in cli.commands:
 print(*sys.modules, file=sys.stderr)
 """
     loaded = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stderr.split()
-    heavy = {"yaml", "numpy", "z3", "jinja2", "rich", "kubeproof.models", "kubeproof.impl.apiserver", "kubeproof.impl.raft"}
+    heavy = {"yaml", "numpy", "z3", "jinja2", "rich", "kubeproof.models", "kubeproof.impl.client", "kubeproof.impl.raft"}
     assert not heavy.intersection(loaded)

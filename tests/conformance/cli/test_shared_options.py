@@ -12,6 +12,7 @@ from kubeproof.conformance.cli.command import is_common
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.cli.operator import add_campaign_options
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.workers.processes import Processes
 from tools.manual.commands import list_commands
 
 ROOT = Path(__file__).parents[3]
@@ -163,3 +164,21 @@ def test_pairs_stands_for_two_faults(words, faults):
         return options.faults
 
     assert command.main(words, standalone_mode=False) == faults
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "words", ["simulate raft --seeds 4", "bugs api-stale-list api-idle-watch api-lost-update api-quota-leak"]
+)
+def test_jobs_is_the_number_of_processes(monkeypatch, words):
+    def start(_self, count):
+        raise SystemExit(count)
+
+    monkeypatch.setattr(Processes, "__init__", start)
+    with pytest.raises(SystemExit, match="3"):
+        cli.main([*words.split(), "--jobs", "3"], standalone_mode=False)
+
+
+@pytest.mark.parametrize("limit", ["--time-limit=0s", "--memory-limit=1Mi"])
+def test_even_a_formula_obeys_the_limits(limit):
+    assert cli.main(["failover-time", limit], standalone_mode=False) == 2

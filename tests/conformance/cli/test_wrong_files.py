@@ -34,6 +34,7 @@ COMMANDS = {
     **{name: f"{name} FILE" for name in ("check", "explore", "explore --model", "failover", "interaction", "replay", "show")},
     "manifests": "manifests FILE --jobs 1",
     "prove": "prove FILE --jobs 1",
+    "verify": "verify FILE",
     "operator": "operator FILE",
     "export": "export FILE --format itf",
 }
