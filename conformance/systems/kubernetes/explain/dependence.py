@@ -126,6 +126,10 @@ class Dependence:
                 break
         return min((miss for miss in misses if miss.differences), key=lambda miss: miss.distance, default=None)
 
+    def is_sent_with_others(self, position: int) -> bool:
+        """Whether the reference sends a write if the further writes of its sync need not be logged."""
+        return self._list_likeliest(position)[-1].is_equal
+
     def _vary(self, call: Call, probe: _Probe, unknowns: frozenset[Unknown]) -> Miss | None:
         """Return the differences on one cache that remain with all values of some unknowns, or None if all are excused."""
         first = next(iter(probe.outcome.misses), Miss())

@@ -11,7 +11,7 @@ dependence.py decides whether that could make the difference.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
@@ -65,6 +65,9 @@ class Explainer:
             for key in self._find_keys(call):
                 self._positions[call][key] = len(self._queues[key])
                 self._queues[key].append(call)
+        self._dependences = {
+            key: Dependence(subject, store, budget, key, queue, self._explained) for key, queue in self._queues.items()
+        }
 
     def explain_all(self, check: Callable[[], None]) -> Iterator[tuple[Call, Deviation | None]]:
         """Yield each write with its deviation, or with None if it is explained."""
@@ -73,27 +76,23 @@ class Explainer:
             if call not in self._explained:
                 check()
                 deviations[call] = self._explain(call)
-        dependences = {
-            key: Dependence(self._subject, self._store, self._budget, key, queue, self._explained)
-            for key, queue in self._queues.items()
-        }
         for call in self._positions:
             if call in self._explained:
                 yield call, None
             elif call in self._lacks:
                 check()
-                yield call, self._examine_lack(call, dependences) or deviations[call]
+                yield call, self._examine_lack(call) or deviations[call]
             else:
                 yield call, deviations[call]
 
-    def _examine_lack(self, call: Call, dependences: Mapping[Hashable, Dependence]) -> Deviation | None:
+    def _examine_lack(self, call: Call) -> Deviation | None:
         """Return the deviation of a write with a difference that the lacks of the recording cannot excuse."""
         # A deletion or a binding is a choice among objects, and has no fields that would be the same for each choice.
         if call.method == "DELETE" or call.subresource == "binding" or self._subject.doubt(call):
             return None
         misses = []
         for key, position in self._positions[call].items():
-            miss = dependences[key].find_unexcused(position)
+            miss = self._dependences[key].find_unexcused(position)
             if miss is None:
                 return None
             misses.append(miss)
@@ -131,6 +130,8 @@ class Explainer:
             self._lacks[call] = lack
         elif self._may_follow_loss(call):
             lack = "the logs lack a write of a pod that the reference sends first; it may have reached no API server"
+        elif self._may_have_overtaken(call):
+            lack = "the logs end before the other writes of its batch"
         if lack:
             return self._report(Status.UNDECIDED, call, nearest, Gap(GapKind.UNREAD, lack))
         return self._report(Status.UNEXPLAINED, call, nearest, self._find_gap(call, nearest, searches))
@@ -173,6 +174,12 @@ class Explainer:
             if search.advance():
                 return True
         return False
+
+    def _may_have_overtaken(self, call: Call) -> bool:
+        """Whether a write is right if concurrent ones of its sync were still in flight when the recording ended."""
+        if call.method == "PUT" or not self._store.is_near_end(call):
+            return False
+        return any(self._dependences[key].is_sent_with_others(position) for key, position in self._positions[call].items())
 
     def _list_options(self, call: Call, lag_s: float, skew_s: float, *, is_stalled: bool = False) -> Iterator[_Option]:
         subject = self._subject
@@ -233,6 +240,8 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
         if self._store.is_disturbed(call.began):
             return Gap(GapKind.UNSETTLED, "the control plane was disturbed, so the cache may have been older")
+        if self._store.is_near_end(call) and self._store.ends_busy:
+            return Gap(GapKind.UNSETTLED, "it may react to a write that was still in flight when the logs ended")
         if reason := self._subject.doubt(call):
             return Gap(GapKind.UNSETTLED, reason)
         return None

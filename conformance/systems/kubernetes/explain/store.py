@@ -10,6 +10,8 @@ from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
+from functools import cached_property
+from itertools import pairwise
 from math import inf
 from operator import attrgetter
 from typing import NamedTuple
@@ -50,6 +52,8 @@ SUSPICION_S = 300
 """For so long around a write that is missing, others may be missing without a trace."""
 MANY_UNLOGGED = 3
 """So many missing writes suggest that a whole log is missing. Fewer affect only their namespaces."""
+IN_FLIGHT_S = 2
+"""Concurrent requests end at most so far apart."""
 SILENT_PODS = 3
 """If so many pods of a node get no status and none does, its kubelet may use an API server whose log is missing."""
 UNKNOWN = object()
@@ -179,6 +183,17 @@ class Store:
     def has_unknown_change(self, namespace: str, since: float, until: float) -> bool:
         """Whether a pod or a ReplicaSet whose content is not recorded was written between two times."""
         return _has_between(self._unknown_changes.get(namespace, ()), since, until)
+
+    def is_near_end(self, call: Call) -> bool:
+        """Whether requests that were concurrent with a call may have ended too late to be recorded."""
+        return not self.settings.is_complete and call.ended > self.calls[-1].ended - IN_FLIGHT_S
+
+    @cached_property
+    def ends_busy(self) -> bool:
+        """Whether writes overlap at the end of the recording. One is logged after watches have delivered it."""
+        first = bisect_left(self.calls, self.calls[-1].began - IN_FLIGHT_S, key=attrgetter("ended"))
+        writes = [call for call in self.calls[first:] if call.method != "GET"]
+        return any(later.began < earlier.ended for earlier, later in pairwise(writes))
 
     def is_disturbed(self, time: float) -> bool:
         """Whether caches may have lagged more than usual at a time."""
