@@ -9,14 +9,14 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.patches.json_patch import json_patched
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.schema import type_of
-from kubeproof.impl.client.requests import JOBS, NAMESPACES, PODS, REPLICATION_CONTROLLERS, Object
+from kubeproof.impl.client.requests import JOBS, NAMESPACES, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object
 from kubeproof.impl.client.times import seconds, timestamp
 
 PARTS = ("Scale", "PartialObjectMetadata")
@@ -72,7 +72,7 @@ def apply_patch(old: Object, patch: Any) -> Object:
 
 
 def undo_call(new: Object, call: Call) -> Object:
-    """Return the likeliest state of an object before a write. What the write has overwritten keeps its new value."""
+    """Return the likeliest state of an object before a write. Most of what the write has overwritten keeps its new value."""
     metadata = dict(new["metadata"])
     if is_deletion(call) and "deletionTimestamp" in metadata:
         marked = seconds(metadata["deletionTimestamp"]) - metadata.get("deletionGracePeriodSeconds", 0)
@@ -80,7 +80,20 @@ def undo_call(new: Object, call: Call) -> Object:
             del metadata["deletionTimestamp"]
     if removed := at(call.body, "metadata", "$deleteFromPrimitiveList/finalizers"):
         metadata["finalizers"] = [*metadata.get("finalizers", ()), *removed]
+    if call.subresource == "binding":
+        new = new | {"spec": {name: value for name, value in new["spec"].items() if name != "nodeName"}}
+    elif call.sender and call.method == "PUT" and call.base != read_revision(call.response):
+        new = new | _outdate(new, call)
     return new | {"metadata": metadata}
+
+
+def _outdate(new: Object, update: Call) -> Object:
+    """Return earlier values for what a controller computes anew in each sync. With the new ones, it would not have written."""
+    if update.subresource == "status" and (observed := at(new, "status", "observedGeneration")):
+        return {"status": new["status"] | {"observedGeneration": observed - 1}}
+    if update.resource == REPLICA_SETS and not update.subresource:
+        return {"spec": new["spec"] | {"replicas": new["status"]["replicas"]}}
+    return {name: [] for name in ("subsets", "endpoints") if name in new}
 
 
 def is_deletion(call: Call) -> bool:

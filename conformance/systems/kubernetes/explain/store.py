@@ -144,7 +144,9 @@ class Store:
 
     def _add(self, resource: Resource, key: Key, versions: list[Version]) -> None:
         first = versions[0]
-        if first.began > -inf and not _is_creation(first.call) and not self.settings.is_complete:
+        # The version that a first update has replaced has no known start, and neither has one from an earlier segment.
+        is_unknown = first.began > -inf or (first.lack == NO_START and first.value is None)
+        if is_unknown and not _is_creation(first.call) and not self.settings.is_complete:
             _guess_start(versions)
         self._objects.setdefault(resource, {}).setdefault(key.namespace, {})[key] = versions
         began = -inf
@@ -298,7 +300,9 @@ def _guess_start(versions: list[Version]) -> None:
         start.ended = start.began + 1
         known = known | {"metadata": known["metadata"] | {"resourceVersion": ANY_REVISION}}
         for index in reversed(range(count)):
-            known = versions[index].value = undo_call(known, versions[index + 1].call)
+            if versions[index + 1].lack != NO_START:  # Its call has only mentioned such a version, and has not made it.
+                known = undo_call(known, versions[index + 1].call)
+            versions[index].value = known
     start.high = versions[1].low - 0.5
     start.began = min(start.began, versions[1].began)
 
