@@ -54,7 +54,12 @@ COLLECTOR_FINALIZERS = {"orphan", "foregroundDeletion"}
 """Each deletion may add and remove these, by its propagation policy."""
 on_request = partial(on, needs=SCRIPT, source=CONCEPTS)
 """Declares a rule that reads the bodies of requests, in the forms that scripts send."""
-CHECKED_QUOTA_RESOURCES = {"pods", "configmaps", "count/secrets", "requests.cpu", "requests.memory"}
+CHECKED_QUOTA_RESOURCES = {
+    **dict.fromkeys(("pods", "cpu", "memory", "requests.cpu", "requests.memory"), "pods"),
+    **dict.fromkeys(("configmaps", "count/configmaps"), "configmaps"),
+    **dict.fromkeys(("secrets", "count/secrets"), "secrets"),
+}
+"""The kind that uses each resource. Most resources have two names."""
 
 
 def _is_target_of_request(write: Write) -> bool:
@@ -271,8 +276,9 @@ def quotas_show_the_usage(history: History) -> Iterator[Check]:
     """The status of a ResourceQuota without scopes has what pods, ConfigMaps and Secrets use. Otherwise it admits too many
     or too few."""
     for quota in _select_unscoped(history.objects.all("resourcequotas")):
-        for resource in CHECKED_QUOTA_RESOURCES.intersection(at(quota, "spec", "hard") or ()):
-            kind = "pods" if resource.startswith("requests.") else resource.removeprefix("count/")
+        for resource, kind in CHECKED_QUOTA_RESOURCES.items():
+            if resource not in (at(quota, "spec", "hard") or ()):
+                continue
             values = [value for value in history.objects.all(kind, namespace(quota)) if not has_ended(value)]
             # A pod that is being deleted ceases to count some time after its grace period.
             least = _sum_usage(resource, kind, [*filter(is_active, values)])

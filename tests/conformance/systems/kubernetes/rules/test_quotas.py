@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.rules import identities, jobs
+from kubeproof.conformance.systems.kubernetes.rules import api, identities, jobs
 from tests.conformance.systems.kubernetes.rules.clusters import Cluster, make
 
 TEMPLATE = {"spec": {"containers": [{"resources": {"requests": {"cpu": "500m"}, "limits": {"example.com/gpu": "1"}}}]}}
@@ -49,3 +49,11 @@ def test_the_backoff_outlasts_the_shortage(module, kind, rule):
     cluster.put(make_quota("pods", "2", "2"), make_quota("pods", "2", "0"))
     cluster.settle()
     assert rule not in cluster.converge()
+
+
+@pytest.mark.parametrize("resource", ["secrets", "count/secrets", "configmaps", "count/configmaps", "cpu", "requests.cpu"])
+@pytest.mark.parametrize("used", ["0", "1"])
+def test_the_usage_is_checked_under_each_name(resource, used):
+    cluster = Cluster(api)
+    cluster.put(make_quota(resource, "2", used) | {"spec": {"hard": {resource: "2"}}})
+    assert ("quotas_show_the_usage" in cluster.converge()) == (used == "1")
