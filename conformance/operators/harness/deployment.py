@@ -66,7 +66,8 @@ class Deployment:
         self._replicas = lock_step.replicas
         own = site.operator.container
         ports = ContainerSpec(own, cluster.objects).named_ports if own else {}
-        self.webhooks = cluster.handler.webhooks = OperatorWebhooks(cluster, lambda: lock_step.leader, log.warn, ports)
+        self.webhooks = OperatorWebhooks(cluster, lambda: lock_step.leader, log.warn, ports, is_deployed=own is not None)
+        cluster.handler.webhooks = self.webhooks
         self.startup = set(test.startup)
         """The milestones after which a replica has started."""
         self.processor_s = 0.0

@@ -31,13 +31,21 @@ NO_LISTENER = "the command listens neither on {webhook_port} nor on 9443"
 class OperatorWebhooks(WebhookClient):
     """A webhook client that calls only the operator.
 
-    `leader` returns the latest replica. `warn` is told of webhooks that are skipped since the operator serves none.
+    `leader` returns the latest replica. `warn` is told of webhooks that are skipped since the operator serves none. If the plan
+    `is_deployed` from the operator's own manifests, these must also have the Services.
     """
 
     def __init__(
-        self, cluster: Cluster, leader: Callable[[], Replica], warn: Callable[[str], None], named_ports: Mapping[str, int]
+        self,
+        cluster: Cluster,
+        leader: Callable[[], Replica],
+        warn: Callable[[str], None],
+        named_ports: Mapping[str, int],
+        *,
+        is_deployed: bool,
     ) -> None:
         self._named_ports = named_ports
+        self._is_deployed = is_deployed
         self._urls: dict[str, str] = {}
         super().__init__(Destinations(self._urls), self._resolve_loopback, self._dial_leader)
         self._cluster = cluster
@@ -82,7 +90,11 @@ class OperatorWebhooks(WebhookClient):
         results = await super().call_all([call._replace(is_service_missing=False) for call in calls], end)
         self.calls += sum(result.outcome == "responded" for result in results)
         for call, result in zip(calls, results, strict=True):
-            self._note_result(Webhook(call.webhook, call.url), result)
+            webhook = Webhook(call.webhook, call.url)
+            if self._is_deployed and call.is_service_missing and result.outcome == "responded":
+                self._failed[webhook] = f"the Service {call.service} does not exist"
+            else:
+                self._note_result(webhook, result)
         return results
 
     def list_unserved(self) -> dict[Webhook, str]:

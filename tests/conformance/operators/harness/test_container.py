@@ -17,8 +17,9 @@ from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.harness.volumes import Volumes, can_mount
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
+from tests.conformance.operators.harness.test_lock_step import HOOK, WEBHOOKS
 from tests.conformance.operators.harness.test_pod import needs_namespaces
-from tests.conformance.operators.harness.widgets import run
+from tests.conformance.operators.harness.widgets import Counts, operator, run
 
 INSTALL = """\
 apiVersion: apps/v1
@@ -169,3 +170,14 @@ def test_a_chart_is_rendered_with_its_values_and_without_its_tests(tmp_path):
     }
     assert setup["ConfigMap"]["data"] == {"mode": "fast"}
     assert "Pod" not in setup
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_service", [False, True])
+def test_a_webhook_needs_its_service(tmp_path, has_service):
+    identity = {key: HOOK["clientConfig"]["service"][key] for key in ("namespace", "name")}
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": identity, "spec": {"ports": [{"port": 443}]}}
+    own = operator("webhook={webhook_port}", setup=[WEBHOOKS, *[service] * has_service])
+    container = load(tmp_path, INSTALL.partition("      - name: main")[0]).container
+    record = run(own._replace(container=container), judge=Counts([2]))
+    assert [webhook.name for webhook in record.unserved_webhooks] == [HOOK["name"]] * (not has_service)
