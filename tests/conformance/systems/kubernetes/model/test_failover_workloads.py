@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import json
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -155,6 +156,8 @@ def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: 
         states = {step.state for _, _, _, step in steps}
         final = states - {state for _, state, event, _ in steps if event.costs is None}
         calm = [each for each in states if not each.delays and not any(map(is_ending, each.items))]
+        # A terminating pod that is removed at once cannot succeed first. Only a hazard reads that count.
+        calm = [replace(each, past=each.past._replace(successes=0)) for each in calm]
         seen = [{(*sorted(item.shape for item in each.items), each.past) for each in some} for some in (final, calm)]
         assert all(seen)
         return found.witnessed.keys(), found.applies, {*seen[0]}, {*seen[1]}, len(states)
