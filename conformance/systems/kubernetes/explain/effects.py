@@ -7,6 +7,7 @@ versions.py uses this to continue the history of such an object, and comparison.
 from __future__ import annotations
 
 import json
+from collections.abc import Collection
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
@@ -16,7 +17,7 @@ from kubeproof.impl.apiserver.patches.json_patch import json_patched
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.schema import type_of
-from kubeproof.impl.client.requests import JOBS, NAMESPACES, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object
+from kubeproof.impl.client.requests import JOBS, NAMESPACES, NODES, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object
 from kubeproof.impl.client.times import seconds, timestamp
 
 PARTS = ("Scale", "PartialObjectMetadata")
@@ -81,10 +82,16 @@ def undo_call(new: Object, call: Call) -> Object:
     if removed := at(call.body, "metadata", "$deleteFromPrimitiveList/finalizers"):
         metadata["finalizers"] = [*metadata.get("finalizers", ()), *removed]
     if call.subresource == "binding":
-        new = new | {"spec": {name: value for name, value in new["spec"].items() if name != "nodeName"}}
+        new = _unset_spec(new, ["nodeName"])
+    elif call.resource == NODES and call.method == "PATCH":
+        new = _unset_spec(new, at(call.body, "spec") or ())  # A cordon or a taint.
     elif call.sender and call.method == "PUT" and call.base != read_revision(call.response):
         new = new | _outdate(new, call)
     return new | {"metadata": metadata}
+
+
+def _unset_spec(value: Object, names: Collection[str]) -> Object:
+    return value | {"spec": {name: field for name, field in value["spec"].items() if name not in names}}
 
 
 def _outdate(new: Object, update: Call) -> Object:
