@@ -258,7 +258,7 @@ def explain_only(events: list[Object]) -> Iterator[None]:
         is_mutated = any(round(call.ended, 4) in times for call in calls)
         return Explainer(subject, store, calls if is_mutated else [], budget)
 
-    with patch.object(engine, "Explainer", make_explainer), patch.object(engine, "find_omissions", lambda *_: ()):
+    with patch.object(engine, "Explainer", make_explainer), patch.object(engine.Roster, "find_omissions", lambda *_: ()):
         yield
 
 

@@ -1,0 +1,218 @@
+"""Rotated audit logs with snapshots. The oracle is the whole log, of which each write is explained."""
+
+import json
+import zipfile
+from functools import cache
+from pathlib import Path
+from random import Random
+from types import SimpleNamespace
+
+import pytest
+import yaml
+
+import kubeproof
+from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
+from benchmarks.snapshot_speed import list_objects
+from kubeproof.conformance.check import check_file, check_merged
+from kubeproof.conformance.check.grouping import belong_together
+from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
+from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, PODS, SERVICES, create, delete_by_name, get
+from tests.commands import run
+from tests.conformance.systems.kubernetes.logs.test_explanations import select
+
+pytestmark = pytest.mark.long
+
+
+@cache
+def record_text():
+    cluster = AuditedCluster()
+    snapshots = {}
+
+    def pause(name):
+        cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": name}}))
+        listed = [value for value in list_objects(cluster) if not value["apiVersion"].startswith("rbac")]
+        snapshots[name] = sorted(listed, key=lambda value: value["kind"] != "Lease")
+        cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": f"{name}-listed"}}))
+        cluster.run_for(20)
+
+    cluster.roll_out("web")
+    pause("stale")
+    cluster.change(SERVICES, "web", ports=[{"port": 81}])
+    cluster.change(DEPLOYMENTS, "web", replicas=3)
+    pause("before")
+    cluster.events.clear()
+    cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": "first"}}))
+    cluster.run_for(1)
+    pause("during")
+    pod = cluster.send(get(PODS.path(NAMESPACE))).body["items"][0]
+    cluster.audit(delete_by_name(PODS.path(NAMESPACE, pod["metadata"]["name"])))
+    cluster.run_for(20)
+    cluster.change(DEPLOYMENTS, "web", replicas=4)
+    pause("after")
+    events = [*cluster.events]
+    cluster.change(SERVICES, "web", ports=[{"port": 82}])
+    cluster.change(DEPLOYMENTS, "web", replicas=1)
+    pause("late")
+    return json.dumps({"events": events, **snapshots})
+
+
+@pytest.fixture
+def cluster():
+    return SimpleNamespace(**json.loads(record_text()))
+
+
+def as_json(objects):
+    return json.dumps({"apiVersion": "v1", "items": objects, "kind": "List", "metadata": {"resourceVersion": ""}}, indent=4)
+
+
+def as_yaml(objects):
+    return yaml.dump(json.loads(as_json(objects)), Dumper=getattr(yaml, "CSafeDumper", yaml.SafeDumper))
+
+
+def split_kinds(objects):
+    """Yield the lists as an API server sends them."""
+    revision = str(max(int(value["metadata"]["resourceVersion"]) for value in objects))
+    for version, kind in dict.fromkeys((value["apiVersion"], value["kind"]) for value in objects):
+        own = [value for value in objects if value["kind"] == kind]
+        items = [{name: part for name, part in value.items() if name not in ("kind", "apiVersion")} for value in own]
+        yield {"kind": f"{kind}List", "apiVersion": version, "metadata": {"resourceVersion": revision}, "items": items}
+
+
+def as_cluster_info(objects):
+    logs = (
+        "==== START logs for container main of pod shop/web ====\nhello\n==== END logs for container main of pod shop/web ====\n"
+    )
+    return "".join(json.dumps(listed, indent=4) + "\n" for listed in split_kinds(objects)) + logs
+
+
+def as_recorded(objects, **marks):
+    lines = []
+    for listed in split_kinds(objects):
+        stream = f"server/{guess_resource(listed['kind'].removesuffix('List'), '')}"
+        lines.append({"kind": "LIST", "stream": stream, "t": None, **listed["metadata"], "items": listed["items"], **marks})
+    return "".join(json.dumps(line) + "\n" for line in lines)
+
+
+@pytest.fixture
+def check(tmp_path):
+    def check_both(events, text):
+        (tmp_path / "dump").write_text(text)
+        return check_merged([write_log(tmp_path / "audit.log", events), str(tmp_path / "dump")], None, Limits())
+
+    return check_both
+
+
+def plant_port(events):
+    """Give Endpoints another port than their Service has, which the log never mentions. Return the log up to that write."""
+    event = select(events, "update", "endpoints")[1]
+    for side in ("requestObject", "responseObject"):
+        event[side]["subsets"][0]["ports"][0]["port"] = 99
+    return events[: events.index(event) + 1]
+
+
+@pytest.mark.parametrize(
+    ("form", "time"), [(as_yaml, "before"), (as_json, "after"), (as_cluster_info, "during"), (as_recorded, "before")]
+)
+def test_a_snapshot_explains_all_writes(check, cluster, form, time):
+    result = check(cluster.events, form(getattr(cluster, time)))
+    assert (result.verdict, result.details.unexplained_writes) == ("holds", [])
+    assert not result.details.snapshot_command
+
+
+@pytest.mark.parametrize("time", ["before", "during", "after"])
+def test_a_snapshot_exposes_a_wrong_write(check, cluster, time):
+    events = cluster.events
+    line = len(plant_port(events))
+    write = check(events, as_json(getattr(cluster, time))).details.unexplained_writes[0]
+    assert (write.status, write.line) == ("unexplained", line)
+
+
+def test_what_is_certain_proves_a_violation(check, cluster):
+    for side in ("requestObject", "responseObject"):
+        select(cluster.events, "create", "pods")[0][side]["spec"]["containers"][0]["image"] = "wrong"
+    assert check(cluster.events, as_recorded(cluster.during)).details.properties["writes_are_explained"] == "violated"
+
+
+@pytest.mark.parametrize("time", ["stale", "after", "late"])
+def test_changes_between_snapshot_and_log_raise_no_alarm(check, cluster, time):
+    assert check(cluster.events, as_json(getattr(cluster, time))).verdict == "holds"
+
+
+def test_a_pod_that_a_selector_hides_proves_nothing(check, cluster):
+    hidden = [value for value in cluster.during if value["kind"] == "Pod"][-1]
+    cluster.during.remove(hidden)
+    result = check(cluster.events, as_json(cluster.during))
+    assert result.verdict == "unknown"
+    assert "unless the snapshot omits objects" in result.message
+
+
+@pytest.mark.parametrize("seed", [*range(5), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(5, 100)]])
+def test_no_part_of_any_snapshot_makes_a_part_of_the_log_violated(check, cluster, seed):
+    random = Random(seed)
+    objects = getattr(cluster, ["stale", "before", "during", "after", "late"][seed % 5])
+    events = cluster.events[random.choice([0, random.randrange(10)]) : random.randrange(12, len(cluster.events) + 1)]
+    assert check(events, as_json([value for value in objects if random.random() < 0.8])).verdict in ("holds", "unknown")
+
+
+def test_a_snapshot_of_another_cluster_is_named_and_not_used(check, cluster):
+    text = as_json(cluster.during).replace('"uid": "', '"uid": "0').replace("app:2", "app:9")
+    result = check(cluster.events, text)
+    assert result.verdict == "holds"
+    assert "another cluster" in result.message
+
+
+def test_redacted_and_reduced_objects_raise_no_alarm(check, cluster):
+    assert check(cluster.events, as_json(cluster.during).replace("app:2", "***HIDDEN***")).verdict == "holds"
+    assert check(cluster.events, as_recorded([*map(reduce_object, cluster.during)], reduced=True)).verdict == "holds"
+
+
+def test_an_invalid_object_is_named_and_not_used(check, cluster):
+    [service] = [value for value in cluster.during if (value["kind"], value["metadata"]["name"]) == ("Service", "web")]
+    service["spec"] = 7
+    result = check(cluster.events, as_json(cluster.during))
+    assert result.verdict == "holds"
+    assert "dump: an object was not used" in result.message
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        (lambda text: text[: text.rindex("- apiVersion")], "truncated file"),
+        (lambda text: text.replace("kind: Lease", "kind: a: b"), "dump:4: expected JSON or YAML"),
+        (lambda text: text.replace("uid:", "id:"), "metadata.uid: expected a text"),
+    ],
+)
+def test_a_damaged_snapshot_is_invalid(check, cluster, damage, message):
+    result = check(cluster.events, damage(as_yaml(cluster.during)))
+    assert result.verdict == "invalid"
+    assert message in result.message
+
+
+def test_a_log_without_its_start_gets_the_command(tmp_path, cluster):
+    result = check_file(write_log(tmp_path / "audit.log", cluster.events), None, Limits())
+    assert result.details.snapshot_command == COMMAND
+    assert any("snapshot.yaml" in line for line in format_check_result(result))
+    assert COMMAND in Path(__file__).parents[5].joinpath("docs/snapshots.md").read_text()
+    assert not {"secrets", "configmaps", "cm"} & {*COMMAND.split()[2].split(",")}
+
+
+def test_a_snapshot_joins_its_log_however_both_are_given(tmp_path, cluster):
+    folder = tmp_path / "both"
+    folder.mkdir()
+    log = write_log(folder / "audit.log", cluster.events)
+    dump = folder / "dump.yaml"
+    dump.write_text(as_yaml(cluster.during))
+    with zipfile.ZipFile(tmp_path / "both.zip", "w") as archive:
+        for path in folder.iterdir():
+            archive.write(path, path.name)
+    assert json.loads(run(["check", log, str(dump), "--json"]).stdout)["unexplained_writes"] == []
+    for path in (folder, tmp_path / "both.zip"):
+        details = check_file(str(path), None, Limits()).details
+        assert details.unexplained_writes == details.skipped_files == []
+    assert kubeproof.check(dump, log).verdict == "holds"
+    assert "expected an audit log" in kubeproof.check(dump).message
+    assert not belong_together([log, log])
