@@ -10,9 +10,10 @@ from random import Random
 
 import msgspec
 
-import kubeproof
 from benchmarks.real_logs.recording import SNAPSHOTS
+from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -20,7 +21,8 @@ def check_recording(folder: Path, seed: int, cuts: int) -> Counter[Verdict]:
     """Print the result of each form, and count the verdicts."""
     verdicts: Counter[Verdict] = Counter()
     for form, paths in _list_forms(folder, Random(seed), cuts):
-        result = kubeproof.check(*paths)
+        names = [*map(str, paths)]
+        result = check_merged(names, None, Limits()) if len(names) > 1 else check_file(names[0], None, Limits())
         verdicts[result.verdict] += 1
         print(f"{result.verdict:9} {folder}: {form}: {_describe(result)}", flush=True)
     return verdicts

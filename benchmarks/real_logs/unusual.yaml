@@ -48,6 +48,12 @@ parts:
     minAvailable: null
     maxUnavailable: null
     +/80: !one [{minAvailable: &limit !one [0, 1, 9, 0%, 33%, 100%]}, {maxUnavailable: *limit}]
+  class-name: !one [!use usual-class-name, !use usual-class-name, cloud]
+  create-class: !one
+  - !use usual-create-class
+  - create StorageClass cloud:
+      provisioner: !one [kubernetes.io/aws-ebs, kubernetes.io/azure-file, disks.example.com]
+      volumeBindingMode/30: WaitForFirstConsumer
 
 families:
   deployment:
@@ -56,9 +62,12 @@ families:
       pause: {patch Deployment $any: {spec: {paused: true}}}
     mutable: {progressDeadlineSeconds: !one [7200, 7200, 3, 2147483647], revisionHistoryLimit/30: !one [0, 1, 2147483647]}
     moves: {<<: &workload-moves {annotate: 2, restart: 2, expose: 1, limit-disruptions: 1}, scale-replica-set: 1, pause: 1}
-  replica-set: {moves: *workload-moves}
+  replica-set:
+    parts:
+      fixed: !one [!use usual-fixed, {selector: {matchExpressions: [{key: app, operator: DoesNotExist}]}, template: {spec: !use pod-spec}}]
+    moves: *workload-moves
   replication-controller: {moves: *workload-moves}
-  stateful-set: {moves: {<<: *workload-moves, create-pod: 1}}
+  stateful-set: {mutable: {revisionHistoryLimit/20: !one [0, 1, -1]}, moves: {<<: *workload-moves, create-pod: 1}}
   daemon-set: {moves: {<<: *workload-moves, create-bound-pod: 1}}
   job: {moves: *workload-moves}
   indexed-job: {moves: *workload-moves}
@@ -69,8 +78,8 @@ families:
         +: !use usual-fixed
         volumeClaimTemplates/60:
         - {metadata: {name: data, labels/50: !use odd-labels, annotations/50: !use annotations}, spec: !use plain-claim}
-        - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: logs}, spec: !use claim-spec}
-    moves: {create-volume: 4}
+        - {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: logs, namespace/50: other, finalizers/50: [example.com/hold]}, spec: !use claim-spec}
+    moves: {create-volume: 4, create-class: 2}
 
   cron-job:
     parts:
@@ -119,6 +128,7 @@ families:
 
   quota:
     parts:
+      container: {+: !use usual-container, resources/80: {requests: {memory: !one [1Gi, 128M, "1e6", 0.1Mi]}}}
       limits:
         pods/60: !one ["0", "2", 1k]
         count/pods/20: "9"
@@ -126,6 +136,9 @@ families:
         limits.memory/10: 1.5Gi
         requests.ephemeral-storage/10: 1G
         requests.example.com/device/10: "1"
+        limits.example.com/device/30: "1"
+        count/nodes/20: "9"
+        requests.memory/40: 9Gi
         hugepages-2Mi/10: 4Mi
         services/20: "3"
         services.nodeports/20: "3"

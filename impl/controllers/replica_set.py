@@ -112,7 +112,7 @@ def _neighbours(view: View, replica_set: Object) -> list[Object]:
 
 def _status(replica_set: Object, pods: list[Object], terminating: list[Object], problem: str, now: float) -> Object:
     spec, old = replica_set["spec"], replica_set["status"]
-    template_labels = spec["template"]["metadata"]["labels"].items()
+    template_labels = labels_of(spec["template"]).items()
     min_ready_s = spec.get("minReadySeconds", 0)
     counts = {
         "replicas": len(pods),

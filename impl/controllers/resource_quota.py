@@ -22,6 +22,8 @@ from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.release import Behaviour
 
 COUNTED = tuple([each for each in STORED if each.is_namespaced])
+DEVICES = ".deviceclass.resource.k8s.io/devices"
+"""Kubernetes counts these, too. The reference allocates none."""
 
 
 def resource_quota(options: Options) -> Controller:
@@ -67,8 +69,10 @@ def _reconcile(period: float, view: View, _memory: None, key: Key, now: float) -
     used = {name: str(amount) for name, amount in _used(view, quota, hard, now).items()}
     status = quota.get("status") or {}
     if view.release.has(Behaviour.UNKNOWN_KINDS_UNCOUNTED):
-        known = {f"count/{kind.name}" for kind in (*STORED, *custom_kinds(view))}
-        counted = {name: amount for name, amount in used.items() if name in known or not name.startswith("count/")}
+        usages = [usage_of(kind.name) for kind in (*COUNTED, *custom_kinds(view)) if kind.is_namespaced]
+        counted = {
+            name: amount for name, amount in used.items() if name.endswith(DEVICES) or any(usage.counts(name) for usage in usages)
+        }
         used = {name: amount for name, amount in (status.get("used") or {}).items() if name in hard} | counted
     if (status.get("hard") or {}, status.get("used") or {}) != (hard, used):
         path = f"{RESOURCE_QUOTAS.path(*key)}/status"

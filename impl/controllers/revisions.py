@@ -82,6 +82,8 @@ def latest_revision(
 
 def forget(history: Iterable[Object], used: Iterable[Object], limit: int) -> Generator[Request, Response, None]:
     """Delete the earliest revisions that are not used, beyond a limit. Raises Failed, also if one is deleted already."""
+    if limit < 0:
+        return  # Only a StatefulSet may have such a limit (truncateHistory).
     names = {each["metadata"]["name"] for each in used}
     unused = [each for each in history if each["metadata"]["name"] not in names]
     for each in unused[: max(0, len(unused) - limit)]:

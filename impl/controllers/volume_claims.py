@@ -8,6 +8,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed, sent
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, Object, create, replace
 from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
 
 
@@ -34,9 +35,11 @@ def create_claims(view: View, stateful_set: Object, ordinal: int) -> Generator[R
         name = names[template["metadata"]["name"]]
         present = view.get(PERSISTENT_VOLUME_CLAIMS, (namespace, name))
         if present is None:
-            own = {each: template["metadata"].get(each) or {} for each in ("labels", "annotations")}
-            own["labels"] = own["labels"] | (stateful_set["spec"]["selector"].get("matchLabels") or {})
-            new = {"metadata": {"name": name, **own}, "spec": template["spec"]}
+            labels = labels_of(template) | (stateful_set["spec"]["selector"].get("matchLabels") or {})
+            new = {
+                "metadata": template["metadata"] | {"name": name, "namespace": namespace, "labels": labels},
+                "spec": template["spec"],
+            }
             response = yield create(PERSISTENT_VOLUME_CLAIMS.path(namespace), new)
             if response.code >= 400:
                 problem = f"the claim {name} cannot be created"

@@ -103,3 +103,12 @@ def test_classes() -> None:
         provisioners.append(metadata.get("annotations", {}).get("volume.kubernetes.io/storage-provisioner"))
         cluster.do("DELETE", f"{CLAIMS}/c")
     assert provisioners == ["example.com/disk", None, "example.com/disk"]
+
+
+@pytest.mark.parametrize(("plugin", "driver"), [("aws-ebs", "ebs.csi.aws.com"), ("no-provisioner", None)])
+def test_a_claim_of_a_migrated_plugin_is_left_to_its_driver(plugin: str, driver: str | None) -> None:
+    cluster = world()
+    cluster.create("a", CLASSES, provisioner=f"kubernetes.io/{plugin}")
+    claim(cluster)
+    annotations = cluster.get(f"{CLAIMS}/c")["metadata"].get("annotations", {})
+    assert annotations.get("volume.kubernetes.io/storage-provisioner") == driver
