@@ -22,6 +22,9 @@ from typing import NamedTuple
 class Release(StrEnum):
     """A minor release with its default feature gates. The members are in the order of their age, and Runs store their values."""
 
+    V1_31 = "1.31"
+    V1_32 = "1.32"
+    V1_33 = "1.33"
     V1_34 = "1.34"
     V1_35 = "1.35"
     V1_36 = "1.36"
@@ -63,9 +66,20 @@ class Release(StrEnum):
 
 
 MIXED = Release.MIXED
-PATCHES = {Release.V1_34: 3, Release.V1_35: 4, Release.V1_36: 3, Release.V1_37: 2}
+PATCHES = {
+    Release.V1_31: 4,
+    Release.V1_32: 3,
+    Release.V1_33: 4,
+    Release.V1_34: 3,
+    Release.V1_35: 4,
+    Release.V1_36: 3,
+    Release.V1_37: 2,
+}
 """The patch of each release whose source the table follows."""
-SUPPORTED = tuple(PATCHES)
+KNOWN = tuple(PATCHES)
+"""The releases whose controllers and scheduler the table describes, so that their logged writes can be explained."""
+SUPPORTED = KNOWN[KNOWN.index(Release.V1_34) :]
+"""The releases that users can select. The API servers and clients of the earlier ones were not compared."""
 
 
 def parse_version(version: str) -> tuple[int, int]:
@@ -140,8 +154,79 @@ class Behaviour(Enum):
 
     def __init__(self, *_fields: object) -> None:
         row: Row = self._value_
-        real = SUPPORTED[SUPPORTED.index(row.since) :] if row.since else ()
+        real = KNOWN[KNOWN.index(row.since) :] if row.since else ()
         self.releases = frozenset((*real, MIXED) if row.is_in_mix else real)
+
+    # ---- what all supported releases have, but not all known ones
+
+    SIDECAR_PORTS_IN_ENDPOINTS = Row(
+        Release.V1_32,
+        "Endpoints resolve a `targetPort` that names a port of a sidecar.",
+        "pkg/api/v1/pod/util.go, FindPort",
+        is_in_mix=True,
+    )
+    SIDECAR_PORTS_IN_SLICES = Row(
+        Release.V1_33,
+        "EndpointSlices resolve a `targetPort` that names a port of a sidecar.",
+        "k8s.io/endpointslice, utils.go, findPort",
+        is_in_mix=True,
+    )
+    ENDPOINTS_LABELLED = Row(
+        Release.V1_33,
+        "Endpoints get the label `endpoints.kubernetes.io/managed-by`.",
+        "pkg/controller/endpoint/endpoints_controller.go",
+        is_in_mix=True,
+    )
+    ZONELESS_HINTS_OMITTED = Row(
+        Release.V1_33,
+        "With `PreferClose`, an endpoint without a zone gets no hint. Otherwise its hint is empty, and the slice is rejected.",
+        "k8s.io/endpointslice, trafficdist/trafficdist.go",
+        is_in_mix=True,
+    )
+    MIRRORED_ADDRESSES_NORMALIZED = Row(
+        Release.V1_33,
+        "A mirrored address is written in its canonical form.",
+        "pkg/controller/endpointslicemirroring/utils.go, addressToEndpoint",
+        is_in_mix=True,
+    )
+    PODS_DELETED_FIRST = Row(
+        Release.V1_33,
+        "A terminating namespace keeps its other objects while it has pods.",
+        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
+        is_in_mix=True,
+        gates=("OrderedNamespaceDeletion",),
+    )
+    POD_GENERATIONS_OBSERVED = Row(
+        Release.V1_34,
+        "Controllers and the scheduler write `observedGeneration` into the status and the conditions of a pod.",
+        "pkg/api/v1/pod/util.go",
+        is_in_mix=True,
+        gates=("PodObservedGenerationTracking",),
+    )
+    STATEFUL_UPDATES_AWAIT_AVAILABILITY = Row(
+        Release.V1_34,
+        "The update of a StatefulSet waits for `minReadySeconds` with `Parallel`, too.",
+        "pkg/controller/statefulset/stateful_set_utils.go, isUnavailable",
+        is_in_mix=True,
+    )
+    REPLICA_SET_NAMES_SHORTENED = Row(
+        Release.V1_34,
+        "The name of a Deployment is cut to fit into that of its ReplicaSet, which is otherwise rejected.",
+        "pkg/controller/deployment/sync.go, generateReplicaSetName",
+        is_in_mix=True,
+    )
+    GARBAGE_DELETED_BY_VERSION = Row(
+        Release.V1_34,
+        "The garbage collector deletes with the precondition of a resourceVersion, not only of a uid.",
+        "pkg/controller/garbagecollector/operations.go, deleteObject",
+        is_in_mix=True,
+    )
+    SIDECAR_HOST_PORTS_COUNTED = Row(
+        Release.V1_34,
+        "The scheduler counts the host ports of sidecars.",
+        "pkg/scheduler/util/utils.go, GetHostPorts",
+        is_in_mix=True,
+    )
 
     # ---- clients and leader election
 
@@ -178,12 +263,12 @@ class Behaviour(Enum):
         is_in_mix=True,
     )
     DEFAULT_TIMEOUTS = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A simulated client has one address, keeps a silent connection for 45 s, and backs off; etcd has its default timers.",
         "apimachinery, pkg/util/net/http.go; client-go, tools/cache/reflector.go",
     )
     INDEPENDENT_HEARTBEATS = Row(
-        Release.V1_34,
+        Release.V1_31,
         "Each simulated kubelet renews its Lease at its own phase, with the time of its own wall clock.",
         "component-helpers, apimachinery/lease/controller.go",
     )
@@ -191,17 +276,17 @@ class Behaviour(Enum):
     # ---- controllers
 
     STATEFUL_SET_STATUS_RETRIED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "After a conflict, a StatefulSet gets the same status on a newer version from the cache.",
         "pkg/controller/statefulset/stateful_set_status_updater.go",
     )
     ADOPTED_AS_CACHED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A controller continues with the cached version of an object that it has adopted, so its next update conflicts.",
         "pkg/controller/controller_ref_manager.go",
     )
     CLAIMS_OF_REJECTED_PODS_OWNED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A StatefulSet sets the owner of a pod's claims even if the pod is rejected, as by a quota.",
         "pkg/controller/statefulset/stateful_pod_control.go, CreateStatefulPod",
     )
@@ -212,7 +297,7 @@ class Behaviour(Enum):
         is_in_mix=True,
     )
     TERMINATING_PODS_EVICTED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A taint also evicts pods that are terminating already.",
         "pkg/controller/tainteviction/taint_eviction.go",
     )
@@ -243,37 +328,37 @@ class Behaviour(Enum):
         is_in_mix=True,
     )
     TAINTS_ADDED_FIRST = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A node gets new taints in one patch, in the order of its conditions, and loses old ones in a second.",
         "pkg/controller/util/node/controller_utils.go, SwapNodeControllerTaint",
     )
     NEW_PODS_MARKED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A ready pod that first appears in the cache when its node is not ready is marked as not ready.",
         "pkg/controller/nodelifecycle/node_lifecycle_controller.go, processPod",
     )
     EMPTY_COLLECTIONS_DELETED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "Each collection of a terminating namespace is deleted, even an empty one.",
         "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
     )
     STALE_NAMESPACES_FINALIZED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A namespace is first finalized with the version from before the write of its status, which conflicts.",
         "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
     )
     UNKNOWN_KINDS_UNCOUNTED = Row(
-        Release.V1_34,
-        "A quota reports no usage for a kind that is not served, instead of 0.",
+        Release.V1_31,
+        "A quota reports no usage for a name that nothing counts, such as a kind that is not served, instead of 0.",
         "pkg/controller/resourcequota/resource_quota_controller.go, syncResourceQuota",
     )
     STATIC_VOLUMES_LEFT_TO_DRIVERS = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A released CSI volume that nobody has provisioned waits for its driver to delete it. Otherwise it fails.",
         "pkg/controller/volume/persistentvolume/pv_controller.go, findDeletablePlugin",
     )
     EPHEMERAL_CLAIMS_HELD = Row(
-        Release.V1_34,
+        Release.V1_31,
         "An ephemeral claim is protected until its pod is deleted without a grace period, not until the pod has ended.",
         "pkg/controller/volume/pvcprotection/pvc_protection_controller.go, podIsShutDown",
     )
@@ -309,7 +394,7 @@ class Behaviour(Enum):
     # ---- scheduler
 
     UNCHANGED_FIELDS_OMITTED = Row(
-        Release.V1_34,
+        Release.V1_31,
         "A patch of `PodScheduled` has only the fields that differ from the cached pod.",
         "pkg/scheduler/util/utils.go, PatchPodStatus",
     )

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from kubeproof.impl.release import Behaviour, Release
+
 Object = dict[str, Any]
 
 
@@ -33,3 +35,11 @@ def with_conditions(value: Object, wanted: Iterable[Condition], now: str) -> Obj
         since = old["lastTransitionTime"] if old.get("status") == each.status and "lastTransitionTime" in old else now
         conditions[each.type] = {name: text for name, text in each._asdict().items() if text} | {"lastTransitionTime": since}
     return value | {"status": value["status"] | {"conditions": [*conditions.values()]}}
+
+
+def observe_generation(release: Release, pod: Object) -> Object:
+    """Return the field that tells which generation of a pod its new status or condition is about, if the release writes it."""
+    generation = pod["metadata"].get("generation")
+    if generation and release.has(Behaviour.POD_GENERATIONS_OBSERVED):
+        return {"observedGeneration": generation}
+    return {}

@@ -14,6 +14,7 @@ from kubeproof.impl.controllers.deployment_status import progressing, written
 from kubeproof.impl.controllers.pods import condition, reference_to
 from kubeproof.impl.controllers.rollout import DESIRED, HASH, Rollout, template_of
 from kubeproof.impl.controllers.template_hash import TemplateHash, template_hash
+from kubeproof.impl.release import Behaviour, Release
 
 MAXIMUM = "deployment.kubernetes.io/max-replicas"
 REVISION = "deployment.kubernetes.io/revision"
@@ -77,7 +78,7 @@ def create_newest(
     view: View, rollout: Rollout, replicas: int, now: float, hasher: TemplateHash = template_hash
 ) -> Generator[Request, Response, Rollout]:
     """Create the ReplicaSet of a new template."""
-    deployment, new = rollout.deployment, _new_replica_set(rollout, replicas, hasher)
+    deployment, new = rollout.deployment, _new_replica_set(view.release, rollout, replicas, hasher)
     response = yield create(REPLICA_SETS.path(deployment["metadata"]["namespace"]), new)
     name = new["metadata"]["name"]
     if response.code == 409:
@@ -105,14 +106,16 @@ def _existing(view: View, rollout: Rollout, name: str) -> Generator[Request, Res
     raise Failed(f"the name {name} is used by another ReplicaSet")
 
 
-def _new_replica_set(rollout: Rollout, replicas: int, hasher: TemplateHash) -> Object:
+def _new_replica_set(release: Release, rollout: Rollout, replicas: int, hasher: TemplateHash) -> Object:
     deployment, spec = rollout.deployment, rollout.deployment["spec"]
     hash_ = hasher(spec["template"], deployment["status"].get("collisionCount"))
     labels = (spec["template"]["metadata"].get("labels") or {}) | {HASH: hash_}
     selector, name = spec["selector"], deployment["metadata"]["name"]
+    if release.has(Behaviour.REPLICA_SET_NAMES_SHORTENED):
+        name = name[: NAME_MAX - 1 - len(hash_)]
     replica_set = {
         "metadata": {
-            "name": f"{name[: NAME_MAX - 1 - len(hash_)]}-{hash_}",
+            "name": f"{name}-{hash_}",
             "labels": labels,
             "ownerReferences": [reference_to(deployment)],
         },

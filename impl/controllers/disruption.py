@@ -11,6 +11,7 @@ from functools import partial
 
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, no_keys, sent
 from kubeproof.impl.client.requests import (
     DEPLOYMENTS,
@@ -106,6 +107,8 @@ def _expected(view: View, spec: Object, pods: list[Object]) -> Generator[Request
         total = yield from _total_scale(view, pods)
         return total, max(0, total - pods_of_limit(spec["maxUnavailable"], total, rounds_up=True))
     minimum = spec.get("minAvailable")
+    if minimum is None:
+        return 0, 0  # Without a limit, no pods are expected, which allows no disruption (getExpectedPodCount).
     total = (yield from _total_scale(view, pods)) if isinstance(minimum, str) else len(pods)
     return total, pods_of_limit(minimum, total, rounds_up=True)
 
@@ -183,8 +186,7 @@ def _forget_target(view: View, key: Key, now: float) -> Step:
         return Next(after_s=wait)
     others = [each for each in pod["status"]["conditions"] if each["type"] != TARGET]
     cleared: Object = {"type": TARGET, "status": "False", "lastTransitionTime": timestamp(now)}
-    if "generation" in pod["metadata"]:
-        cleared["observedGeneration"] = pod["metadata"]["generation"]
+    cleared |= observe_generation(view.release, pod)
     conditions = [*others, cleared]
     yield from sent(replace(f"{PODS.path(*key)}/status", pod | {"status": pod["status"] | {"conditions": conditions}}))
     return None

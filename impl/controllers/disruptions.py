@@ -2,27 +2,35 @@
 
 from __future__ import annotations
 
+from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.controller import Work, sent_unless_gone
 from kubeproof.impl.client.requests import PODS, Object, delete, delete_by_name, patch
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.fixes import Fixes
+from kubeproof.impl.release import Release
 
 
 def end_pod(
-    fixes: Fixes, pod: Object, now: float, reason: str = "", message: str = "", phase: str = "", *, is_forced: bool = False
+    release: Release,
+    fixes: Fixes,
+    pod: Object,
+    now: float,
+    reason: str = "",
+    message: str = "",
+    phase: str = "",
+    *,
+    is_forced: bool = False,
 ) -> Work:
     """Write the reason and the phase into the status of a pod, then delete it by its name. Forced, it is removed immediately."""
     metadata, change = pod["metadata"], Object()
     if phase:
         change["phase"] = phase
-        if "generation" in metadata:
-            change["observedGeneration"] = metadata["generation"]
+        change |= observe_generation(release, pod)
     if reason:
         condition = {"type": "DisruptionTarget", "status": "True", "reason": reason, "message": message}
         condition |= {"lastTransitionTime": timestamp(now)}
-        if "generation" in metadata:
-            condition["observedGeneration"] = metadata["generation"]
+        condition |= observe_generation(release, pod)
         change["conditions"] = [condition]
     path = PODS.path(*key_of(pod))
     if change and not (yield from sent_unless_gone(patch(f"{path}/status", metadata["uid"], {"status": change}))):

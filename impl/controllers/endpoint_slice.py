@@ -90,7 +90,7 @@ def _group(view: View, service: Object, pods: list[Object], family: str, allocat
     groups: dict[object, Group] = {}
     for pod in pods:
         if addresses := services.addresses(pod, family):
-            ports = services.ports(service, pod)
+            ports = services.ports(service, pod, with_sidecars=view.release.has(Behaviour.SIDECAR_PORTS_IN_SLICES))
             group = groups.setdefault(ports_key(ports), Group(ports, []))
             group.endpoints.append(_endpoint(view, service, pod, addresses, allocate))
     return groups.values()
@@ -153,7 +153,8 @@ def _endpoint(view: View, service: Object, pod: Object, addresses: list[str], al
     if ready and _is_topology_aware(service):
         hints = allocate(pod)
     elif ready and distribution in CLOSE:
-        hints = {"forZones": [{"name": zone}]} if zone else {}
+        if zone or not view.release.has(Behaviour.ZONELESS_HINTS_OMITTED):
+            hints = {"forZones": [{"name": zone or ""}]}
         hints |= {"forNodes": [{"name": name}]} if name and distribution == "PreferSameNode" else {}
     if hints:
         endpoint["hints"] = hints

@@ -13,9 +13,21 @@ from kubeproof.impl.client.controller import Change, Controller, Watched, Work
 from kubeproof.impl.client.owners import owner_reference
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
+from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted
-from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, Plan, ports_key, written
+from kubeproof.impl.controllers.slices import (
+    MANAGED_BY,
+    SERVICE_NAME,
+    Group,
+    Plan,
+    PortsKey,
+    identify_endpoint,
+    ports_key,
+    written,
+)
+from kubeproof.impl.controllers.subsets import repack_subsets
 from kubeproof.impl.controllers.ties import Pick, first
+from kubeproof.impl.release import Behaviour, Release
 
 NAME = "endpointslicemirroring-controller.k8s.io"
 SKIP = "endpointslice.kubernetes.io/skip-mirror"
@@ -40,37 +52,35 @@ def reconcile(view: View, _memory: None, key: Key, _now: float, pick: Pick = fir
     if endpoints is None or service is None or service["spec"].get("selector") or _is_skipped(endpoints):
         yield from written(Plan([], [], own), key.namespace)
         return
-    for family in ("IPv4", "IPv6"):
-        groups: dict[object, Group] = {}
-        for subset in endpoints.get("subsets") or ():
-            ports = [{"name": "", **port} for port in subset.get("ports") or ()]
-            if found := _endpoints(subset, family):
-                listed = groups.setdefault(ports_key(ports), Group(ports, [])).endpoints
-                listed.extend(endpoint for endpoint in found if endpoint not in listed)
-        empty = _empty(endpoints, family)
-        old = [each for each in own if each["addressType"] == family]
-        plan = _plan(old, groups.values(), empty)
-        yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace, pick)
+    plan = _plan(view.release, endpoints, own, pick)
+    yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace, pick)
 
 
-def _plan(old: list[Object], groups: Iterable[Group], empty: Object) -> Plan:
+def _plan(release: Release, endpoints: Object, old: list[Object], pick: Pick) -> Plan:
     """Give each group one slice. A changed one is built anew, and overwrites any stored version (reconcileByPortMapping)."""
     plan = Plan([], [], [*old])
-    for group in groups:
-        new = empty | {"ports": group.ports, "endpoints": group.endpoints[:MOST]}
-        present = next((value for value in old if ports_key(value.get("ports")) == ports_key(group.ports)), None)
+    stored: dict[tuple[str, PortsKey], Object] = {}
+    for value in pick(old, len(old)):
+        if value.get("ports") or release.has(Behaviour.PORTLESS_SLICES_KEPT):
+            stored.setdefault((value["addressType"], ports_key(value.get("ports"))), value)
+    for (family, ports), group in _group(release, endpoints).items():
+        distinct = {identify_endpoint(endpoint): endpoint for endpoint in group.endpoints}
+        new = _empty(endpoints, family) | {"ports": group.ports, "endpoints": [*distinct.values()][:MOST]}
+        present = stored.get((family, ports))
         if present is None:
             plan.new.append(new)
             continue
         plan.surplus.remove(present)
-        if _summarize(present) != _summarize(new):
+        # Kubernetes compares the slice without its own labels, so an original that has one of them never seems equal.
+        has_own_label = not labels_of(endpoints).keys().isdisjoint((SERVICE_NAME, MANAGED_BY))
+        if has_own_label or _summarize(present) != _summarize(new):
             metadata = {name: new["metadata"][name] for name in COPIED}
             plan.changed.append(new | {"metadata": metadata | key_of(present)._asdict()})
     return plan
 
 
 def _summarize(value: Object) -> object:
-    endpoints = sorted(value.get("endpoints") or (), key=lambda endpoint: endpoint["addresses"])
+    endpoints = {identify_endpoint(endpoint): endpoint for endpoint in value.get("endpoints") or ()}
     return endpoints, [value["metadata"].get(name) or None for name in COPIED]
 
 
@@ -79,16 +89,18 @@ def _is_skipped(endpoints: Object) -> bool:
     return (metadata.get("labels") or {}).get(SKIP) == "true" or LEADER in (metadata.get("annotations") or {})
 
 
-def _endpoints(subset: Object, family: str) -> list[Object]:
-    """The addresses of a family as endpoints."""
-    found = []
-    for name, is_ready in (("addresses", True), ("notReadyAddresses", False)):
-        for address in subset.get(name) or ():
+def _group(release: Release, endpoints: Object) -> dict[tuple[str, PortsKey], Group]:
+    """Return the addresses as endpoints, by their family and their ports."""
+    groups: dict[tuple[str, PortsKey], Group] = {}
+    for subset in repack_subsets(endpoints.get("subsets") or ()):
+        ports = [{"name": "", **port} for port in subset.ports]
+        for address, is_ready in subset.addresses[:MOST]:
             ip = ip_address(normalize(address["ip"]))
-            if f"IPv{ip.version}" == family:
-                more = {field: address[field] for field in ("nodeName", "hostname", "targetRef") if field in address}
-                found.append({"addresses": [str(ip)], "conditions": {"ready": is_ready}, **more})
-    return found[:MOST]
+            text = str(ip) if release.has(Behaviour.MIRRORED_ADDRESSES_NORMALIZED) else address["ip"]
+            more = {field: address[field] for field in ("nodeName", "hostname", "targetRef") if field in address}
+            group = groups.setdefault((f"IPv{ip.version}", ports_key(ports)), Group(ports, []))
+            group.endpoints.append({"addresses": [text], "conditions": {"ready": is_ready}, **more})
+    return groups
 
 
 def _empty(endpoints: Object, family: str) -> Object:

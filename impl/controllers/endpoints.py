@@ -12,8 +12,10 @@ from kubeproof.impl.client.controller import Change, Controller, Watched, Work, 
 from kubeproof.impl.client.requests import ENDPOINTS, PODS, SERVICES, Object, delete_by_name, replace
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers import services
+from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.namespaces import created
 from kubeproof.impl.controllers.pods import is_deleted, is_ready
+from kubeproof.impl.release import Behaviour, Release
 
 MANAGED_BY = {"endpoints.kubernetes.io/managed-by": "endpoint-controller"}
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
@@ -38,8 +40,10 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
     if not services.selects_pods(service):
         return
     pods = services.pods_of(view, service)
-    subsets, is_complete = _subsets(service, pods)
-    labels = {**(service["metadata"].get("labels") or {}), **MANAGED_BY}
+    subsets, is_complete = _subsets(view.release, service, pods)
+    labels = dict(labels_of(service))
+    if view.release.has(Behaviour.ENDPOINTS_LABELLED):
+        labels |= MANAGED_BY
     labels.pop(services.HEADLESS, None)
     if services.is_headless(service):
         labels[services.HEADLESS] = ""
@@ -50,19 +54,24 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
     new = {"metadata": metadata | {"labels": labels, "annotations": annotations}, "subsets": subsets}
     if old is None:
         yield from created(ENDPOINTS.path(key.namespace), new)
-    elif (old.get("subsets") or [], metadata.get("labels"), metadata.get("annotations") or {}) != (subsets, labels, annotations):
+        return
+    stored = old.get("subsets") or [], metadata.get("labels") or {}, metadata.get("annotations") or {}
+    # Kubernetes compares without its own labels, so a Service that has one of them never seems equal (labelsCorrectForEndpoints).
+    has_own_label = not labels_of(service).keys().isdisjoint((services.HEADLESS, *MANAGED_BY))
+    if has_own_label or stored != (subsets, labels, annotations):
         yield from sent_unless_gone(replace(ENDPOINTS.path(*key), old | new))
 
 
-def _subsets(service: Object, pods: Iterable[Object]) -> tuple[list[Object], bool]:
+def _subsets(release: Release, service: Object, pods: Iterable[Object]) -> tuple[list[Object], bool]:
     """The addresses of pods in groups of equal ports, and whether these are all. Ready ones have precedence."""
     publishes, families = bool(service["spec"].get("publishNotReadyAddresses")), service["spec"].get("ipFamilies") or ["IPv4"]
     by_port: defaultdict[str, set[Address]] = defaultdict(set)
     present = [pod for pod in pods if (publishes or not is_deleted(pod)) and services.addresses(pod, families[0])]
+    with_sidecars = release.has(Behaviour.SIDECAR_PORTS_IN_ENDPOINTS)
     by_readiness = sorted(present, key=lambda pod: not (publishes or is_ready(pod)))
     for pod in by_readiness[:MOST]:
         address = _address(service, pod, families[0], is_ready=publishes or is_ready(pod))
-        texts = [_encode_port(*port.items()) for port in services.ports(service, pod)]
+        texts = [_encode_port(*port.items()) for port in services.ports(service, pod, with_sidecars=with_sidecars)]
         for port in texts or ([""] if not service["spec"].get("ports") else []):
             by_port[port].add(address)
     by_addresses: defaultdict[tuple[Address, ...], list[str]] = defaultdict(list)

@@ -16,6 +16,7 @@ from kubeproof.impl.client.requests import Object, Resource, delete, get, merge,
 from kubeproof.impl.client.view import Key, View, by_owner, key_of
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.kinds import STORED, Stored, custom_kinds, definitions_of, kind_of
+from kubeproof.impl.release import Behaviour, Release
 
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
 BUILT_IN = frozenset(each.resource for each in STORED)
@@ -91,12 +92,12 @@ def _reconcile(bugs: Bugs, view: View, _memory: None, key: Item | Bereft, _now: 
         return None
     lost = [each for each in _owners(value) if isinstance(key, Bereft) and each["uid"] == key.owner]
     if lost and not _is_deleted(value) and kind_of(view, lost[0]) is None and not definitions_of(view, lost[0]):
-        yield from _forsake(item, value, lost[0])
+        yield from _forsake(view, item, value, lost[0])
         return None
     return (yield from _look(bugs, view, item, value))
 
 
-def _forsake(item: Item, value: Object, owner: Object) -> Work:
+def _forsake(view: View, item: Item, value: Object, owner: Object) -> Work:
     """Delete an object whose only owner is gone with its kind. One that has others loses this one."""
     latest = yield from _read_latest(item, value)
     if latest is None or owner not in _owners(latest):
@@ -104,7 +105,7 @@ def _forsake(item: Item, value: Object, owner: Object) -> Work:
     if len(_owners(latest)) > 1:
         yield from _disown(item, latest, [owner["uid"]])
     else:
-        yield from _delete(item, latest, _policy(latest))
+        yield from _delete(view.release, item, latest, _policy(latest))
 
 
 def _look(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
@@ -181,9 +182,9 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
         if any(_waits(each) for each in dependents):
             yield from _unblock(item, value)  # they own each other: nobody waits for anybody
             return Next(has_failed=True)
-        yield from _delete(item, value, "Foreground")
+        yield from _delete(view.release, item, value, "Foreground")
     else:
-        yield from _delete(item, value, _policy(value))
+        yield from _delete(view.release, item, value, _policy(value))
     return None
 
 
@@ -242,9 +243,12 @@ def _blocks(value: Object, owner: Object) -> bool:
     return any(each["uid"] == uid and each.get("blockOwnerDeletion") for each in _owners(value))
 
 
-def _delete(item: Item, value: Object, policy: str) -> Work:
+def _delete(release: Release, item: Item, value: Object, policy: str) -> Work:
     """Delete an object that has not changed since it was read, or else one whose owners have not (deleteObject)."""
     uid = value["metadata"]["uid"]
+    if not release.has(Behaviour.GARBAGE_DELETED_BY_VERSION):
+        yield from sent_unless_gone(delete(item.path, uid, propagationPolicy=policy))
+        return
     preconditions = {"uid": uid, "resourceVersion": value["metadata"]["resourceVersion"]}
     response = yield delete(item.path, uid, preconditions=preconditions, propagationPolicy=policy)
     if response.code != 409:

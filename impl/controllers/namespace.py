@@ -62,7 +62,7 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
         return None
     age = now - seconds(found["metadata"]["deletionTimestamp"])
     remaining = yield from _empty(view.release, key.name, age)
-    reported = yield from _report(bugs, found, remaining, now)
+    reported = yield from _report(bugs, view.release, found, remaining, now)
     if not remaining:
         if not view.release.has(Behaviour.STALE_NAMESPACES_FINALIZED):
             found = reported
@@ -75,8 +75,8 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
 
 
 def _empty(release: Release, name: str, age: float) -> Generator[Request, Response, list[Remaining]]:
-    """Delete everything in a namespace that was deleted `age` seconds ago; while there are pods, only these."""
-    if pods := (yield from _delete(release, PODS, name, age)):
+    """Delete everything in a namespace that was deleted `age` seconds ago. A recent release waits for its pods first."""
+    if release.has(Behaviour.PODS_DELETED_FIRST) and (pods := (yield from _delete(release, PODS, name, age))):
         return [pods]
     remaining = []
     for resource in (yield from _resources()):
@@ -114,10 +114,13 @@ def _resources() -> Generator[Request, Response, list[Resource]]:
     return found
 
 
-def _report(bugs: Bugs, value: Object, remaining: list[Remaining], now: float) -> Generator[Request, Response, Object]:
+def _report(
+    bugs: Bugs, release: Release, value: Object, remaining: list[Remaining], now: float
+) -> Generator[Request, Response, Object]:
     """Write what is left into the conditions of the namespace, and return it with its new version."""
     unexpected = [each for each in remaining if each.is_unexpected]
-    if bugs.remaining_pods_denied and any(each.resource == PODS for each in remaining):
+    waits_for_pods = release.has(Behaviour.PODS_DELETED_FIRST) and any(each.resource == PODS for each in remaining)
+    if bugs.remaining_pods_denied and waits_for_pods:
         remaining = []
     objects = ", ".join(f"{each.resource.plural}: {each.left}" for each in remaining)
     finalizers = ", ".join(f"{name}: {count}" for name, count in sorted(_finalizers(remaining).items()))

@@ -17,6 +17,7 @@ from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.node_taints import OUT_OF_SERVICE
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
+from kubeproof.impl.release import Release
 
 PERIOD_S = 20
 QUARANTINE_S = 40
@@ -35,14 +36,14 @@ def pod_garbage_collector(options: Options, fixes: Fixes = NO_FIXES) -> Controll
 def _reconcile(threshold: int, fixes: Fixes, view: View, missing: Missing | None, _key: str, now: float) -> Step:
     pods = view.all(PODS)
     for pod in (*_surplus(pods, threshold), *_stuck(view, pods)):
-        yield from _remove(fixes, pod, now)
+        yield from _remove(view.release, fixes, pod, now)
     names = {name for each in pods if (name := each["spec"].get("nodeName")) and view.get(NODES, ("", name)) is None}
     since = dict.fromkeys(names, now) | {name: time for name, time in missing or () if name in names}
     for name in sorted(names):
         if now >= since[name] + QUARANTINE_S and (yield get(NODES.path("", name))).code == 404:
             for pod in pods:
                 if pod["spec"].get("nodeName") == name:
-                    yield from _remove(fixes, pod, now, "DeletionByPodGC", "The node of the pod is gone.")
+                    yield from _remove(view.release, fixes, pod, now, "DeletionByPodGC", "The node of the pod is gone.")
     return Next(tuple(sorted(since.items())), PERIOD_S)
 
 
@@ -62,10 +63,10 @@ def _stuck(view: View, pods: list[Object]) -> Iterator[Object]:
             yield pod
 
 
-def _remove(fixes: Fixes, pod: Object, now: float, reason: str = "", message: str = "") -> Work:
+def _remove(release: Release, fixes: Fixes, pod: Object, now: float, reason: str = "", message: str = "") -> Work:
     """Delete a pod immediately. It counts as failed if it has not ended. After an error it waits for the next period."""
     with suppress(Failed):
         if has_ended(pod):
-            yield from end_pod(fixes, pod, now, is_forced=True)
+            yield from end_pod(release, fixes, pod, now, is_forced=True)
         else:
-            yield from end_pod(fixes, pod, now, reason, message, "Failed", is_forced=True)
+            yield from end_pod(release, fixes, pod, now, reason, message, "Failed", is_forced=True)

@@ -70,24 +70,26 @@ def addresses(pod: Object, family: str) -> list[str]:
     return [each for each in found if (":" in each) == (family == "IPv6")]
 
 
-def ports(service: Object, pod: Object) -> list[Object]:
+def ports(service: Object, pod: Object, *, with_sidecars: bool) -> list[Object]:
     """The ports of a service as a pod has them. A name that the pod does not know is left out."""
     found = []
     for port in service["spec"].get("ports") or ():
-        number = target_port(port, pod)
+        number = target_port(port, pod, with_sidecars=with_sidecars)
         if number:
             own = {"name": port.get("name", ""), "port": number, "protocol": port["protocol"]}
             found.append(own | ({"appProtocol": port["appProtocol"]} if "appProtocol" in port else {}))
     return found
 
 
-def target_port(port: Object, pod: Object) -> int:
+def target_port(port: Object, pod: Object, *, with_sidecars: bool = True) -> int:
     """The number of the pod's port to which a port of a service leads, or 0 if the pod has none of that name."""
     target = port.get("targetPort") or port["port"]
     if isinstance(target, int):
         return target
-    sidecars = [each for each in pod["spec"].get("initContainers") or () if each.get("restartPolicy") == "Always"]
-    for container in (*pod["spec"]["containers"], *sidecars):
+    containers = [*pod["spec"]["containers"]]
+    if with_sidecars:
+        containers += [each for each in pod["spec"].get("initContainers") or () if each.get("restartPolicy") == "Always"]
+    for container in containers:
         for each in container.get("ports") or ():
             if each.get("name") == target and each.get("protocol", "TCP") == port["protocol"]:
                 return int(each["containerPort"])

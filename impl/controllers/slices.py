@@ -53,11 +53,11 @@ def planned(old: Iterable[Object], groups: Iterable[Group], labels: dict[str, st
 
 
 def _of_group(old: list[Object], group: Group, labels: dict[str, str], limit: int, empty: Object) -> Plan:
-    wanted = {_identity(each): each for each in group.endpoints}
+    wanted = {identify_endpoint(each): each for each in group.endpoints}
     changed, unchanged, surplus, new = [], [], [], []
     for each in old:
         before = each.get("endpoints") or []
-        kept = [wanted.pop(_identity(endpoint)) for endpoint in before if _identity(endpoint) in wanted]
+        kept = [wanted.pop(identify_endpoint(endpoint)) for endpoint in before if identify_endpoint(endpoint) in wanted]
         if kept != before and not kept:
             surplus.append(each)
         elif kept != before or each["metadata"].get("labels") != labels:
@@ -89,7 +89,8 @@ def _size(value: Object) -> int:
     return len(value.get("endpoints") or ())
 
 
-def _identity(endpoint: Object) -> Hashable:
+def identify_endpoint(endpoint: Object) -> Hashable:
+    """Return what no two endpoints of a slice share (util/endpointset.go, hashEndpoint)."""
     target = endpoint.get("targetRef") or {}
     return tuple(sorted(endpoint["addresses"])), endpoint.get("hostname"), target.get("namespace"), target.get("name")
 
@@ -115,7 +116,7 @@ def written(plan: Plan, namespace: str, pick: Pick = first) -> Work:
             changed.append(match | {"metadata": match["metadata"] | {"namespace": namespace, "name": each["metadata"]["name"]}})
     for each in new:
         yield from created(ENDPOINT_SLICES.path(namespace), each)
-    for each in changed:
+    for each in pick(changed, len(changed)):
         yield from sent_unless_gone(replace(ENDPOINT_SLICES.path(*key_of(each)), each))
     for each in surplus:
         yield from sent_unless_gone(delete_by_name(ENDPOINT_SLICES.path(*key_of(each))))

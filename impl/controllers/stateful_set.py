@@ -84,6 +84,13 @@ class Situation(NamedTuple):
         pod = self.pods.get(ordinal)
         return pod is not None and not is_deleted(pod) and self.is_available(pod)
 
+    def is_settled(self, ordinal: int) -> bool:
+        """Whether an update or a scale-down counts a pod as healthy (isUnavailable, formerly isHealthy)."""
+        if self.release.has(Behaviour.STATEFUL_UPDATES_AWAIT_AVAILABILITY):
+            return self.is_healthy(ordinal)
+        pod = self.pods.get(ordinal)
+        return pod is not None and not is_deleted(pod) and phase(pod) == "Running" and is_ready(pod)
+
     def is_outdated(self, ordinal: int) -> bool:
         """Whether a pod has an old template, and is not being deleted yet."""
         pod = self.pods.get(ordinal)
@@ -234,7 +241,8 @@ def _scale_down(fixes: Fixes, view: View, situation: Situation) -> Work:
         return
     if not pods or is_deleted(pods[0]):
         return
-    if situation.is_available(pods[0]) or all(map(situation.is_healthy, surplus[1:])):
+    unsettled = [ordinal for ordinal in surplus if not situation.is_settled(ordinal)]
+    if situation.is_available(pods[0]) or unsettled == surplus[:1]:
         yield from sent(fixes.delete(PODS, pods[0]))
 
 
@@ -258,7 +266,7 @@ def _next_outdated(situation: Situation) -> list[int]:
     for ordinal in ordinals:
         if situation.is_outdated(ordinal):
             return [ordinal]
-        if not situation.is_healthy(ordinal):
+        if not situation.is_settled(ordinal):
             break
     return []
 

@@ -353,7 +353,8 @@ class Scheduler:
                 notice = Notice(_reference(victim), "Preempted", "Preempting", related=_reference(queued.pod))
                 self._notify(notice, f"Preempted by pod {queued.pod.uid} on node {made.chosen.node}", now)
             cleared = made.cleared if victims else ()
-            self._write(Eviction(queued.pod, made.chosen.node, victims, cleared, self._preempts_with_uid), now)
+            release = self._profiles[queued.pod.scheduler_name].release
+            self._write(Eviction(queued.pod, made.chosen.node, victims, cleared, self._preempts_with_uid, release), now)
 
     def _put_back(self, queued: QueuedPod, failure: Failure, changes: Iterable[Change], now: float) -> None:
         """Put a pod back into the queue, unless it was deleted or bound meanwhile, and report why it has no node.

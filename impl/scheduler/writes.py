@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.requests import PODS, delete, delete_by_name, patch, patch_by_name
 from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
@@ -35,7 +36,7 @@ class Report(NamedTuple):
         status: dict[str, Any] = {}
         if self.reason:
             condition = {"type": "PodScheduled", "status": "False", "reason": self.reason, "message": self.message}
-            status = _with_condition(self.pod, condition, now)
+            status = _with_condition(self.release, self.pod, condition, now)
             if status and self.release.has(Behaviour.UNCHANGED_FIELDS_OMITTED):
                 old = _find_condition(self.pod, "PodScheduled")
                 changed = {field: value for field, value in status["conditions"][0].items() if old.get(field) != value}
@@ -57,6 +58,7 @@ class Eviction(NamedTuple):
     victims: tuple[PodInfo, ...]
     cleared: tuple[PodInfo, ...] = ()
     has_uids: bool = False
+    release: Release = MIXED
 
     def requests(self, now: float) -> Iterator[Request]:
         """Clear the nominations, then mark and delete each victim."""
@@ -66,7 +68,7 @@ class Eviction(NamedTuple):
         condition = {"type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler", "message": message}
         for victim in self.victims:
             path = PODS.path(*victim.key)
-            if status := _with_condition(victim, condition, now):
+            if status := _with_condition(self.release, victim, condition, now):
                 change = {"status": status}
                 yield patch(f"{path}/status", victim.uid, change) if self.has_uids else patch_by_name(f"{path}/status", change)
             yield delete(path, victim.uid) if self.has_uids else delete_by_name(path)
@@ -95,13 +97,11 @@ def _find_condition(pod: PodInfo, type_: str) -> dict[str, Any]:
     return conditions.get(type_, {})
 
 
-def _with_condition(pod: PodInfo, condition: dict[str, Any], now: float) -> dict[str, Any]:
+def _with_condition(release: Release, pod: PodInfo, condition: dict[str, Any], now: float) -> dict[str, Any]:
     """The change that gives a pod a condition, or {} if it has it."""
     old = _find_condition(pod, condition["type"])
     if all(old.get(field) == value for field, value in condition.items()):
         return {}
     if old.get("status") != condition["status"]:
         condition = condition | {"lastTransitionTime": datetime.fromtimestamp(now, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")}
-    if generation := pod.object["metadata"].get("generation"):
-        condition = condition | {"observedGeneration": generation}
-    return {"conditions": [condition]}
+    return {"conditions": [condition | observe_generation(release, pod.object)]}

@@ -29,13 +29,14 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
+from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
 from kubeproof.impl.controllers.node_lifecycle import Memory, Sign, node_lifecycle
 from kubeproof.impl.controllers.options import Options as Flags
 from kubeproof.impl.controllers.options import no_time_zones
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.election import Options, Signal
-from kubeproof.impl.release import GATED_FIELDS, MIXED, RELEASED_BUGS, SUPPORTED, Behaviour, Release
+from kubeproof.impl.release import GATED_FIELDS, KNOWN, MIXED, RELEASED_BUGS, SUPPORTED, Behaviour, Release
 from kubeproof.impl.scheduler import Scheduler
 from kubeproof.impl.scheduler.configuration import DEFAULT
 from kubeproof.impl.scheduler.framework import PodInfo, Snapshot, schedule
@@ -47,6 +48,7 @@ WEB = {"app": "web"}
 CONTAINERS = {"containers": [{"name": "main", "image": "app"}]}
 WORKLOAD = {"selector": {"matchLabels": WEB}, "template": {"metadata": {"labels": WEB}, "spec": CONTAINERS}}
 NEW_TEMPLATE = {"template": {"metadata": {"annotations": {"version": "2"}}}}
+UNCOUNTED = ("count/foos.example.com", "count/nodes", "limits.example.com/gpu", "example.com/gpu")
 EXPERIMENTS = {}
 
 
@@ -65,7 +67,7 @@ def test_a_row_changes_what_the_reference_does(behaviour):
     run, having, lacking = EXPERIMENTS[behaviour]
     since = behaviour.value.since
     assert run(since or MIXED) == having
-    assert run((MIXED, *SUPPORTED)[SUPPORTED.index(since)] if since else SUPPORTED[-1]) == lacking
+    assert run((MIXED, *KNOWN)[KNOWN.index(since)] if since else SUPPORTED[-1]) == lacking
 
 
 # ---- by model checking
@@ -356,10 +358,10 @@ def finalize_a_namespace(release):
     return [code for name, code in delete_a_namespace(release) if name == "finalize"]
 
 
-@experiment(Behaviour.UNKNOWN_KINDS_UNCOUNTED, having={"count/pods"}, lacking={"count/pods", "count/foos.example.com"})
+@experiment(Behaviour.UNKNOWN_KINDS_UNCOUNTED, having={"count/pods"}, lacking={"count/pods", *UNCOUNTED})
 def limit_an_unknown_kind(release):
     cluster = Managed(release)
-    cluster.create(requests.RESOURCE_QUOTAS, spec={"hard": {"count/pods": "1", "count/foos.example.com": "1"}})
+    cluster.create(requests.RESOURCE_QUOTAS, spec={"hard": dict.fromkeys(("count/pods", *UNCOUNTED), "1")})
     return {*cluster.list(requests.RESOURCE_QUOTAS)[0]["status"]["used"]}
 
 
@@ -744,3 +746,106 @@ def test_attestations_of_a_token_get_a_warning():
     path = f"{requests.SERVICE_ACCOUNTS.path('default', 'default')}/token"
     response = Managed(Release.V1_37).write(requests.create(path, {"spec": {"attestations": {"groups": ["apps"]}}}))
     assert "does not implement spec.attestations" in response.warnings[0]
+
+
+# ---- the releases that only logs can have
+
+SIDECAR = {
+    "name": "proxy",
+    "image": "app",
+    "restartPolicy": "Always",
+    "ports": [{"name": "proxy", "containerPort": 81, "hostPort": 81}],
+}
+
+
+def publish_a_sidecar(release, **spec):
+    cluster = Managed(release)
+    cluster.create(PODS, spec=CONTAINERS | {"initContainers": [SIDECAR]})
+    cluster.patch(PODS, "web/status", metadata={"labels": WEB}, status={"podIP": "10.0.0.1", "podIPs": [{"ip": "10.0.0.1"}]})
+    spec |= {"selector": WEB, "publishNotReadyAddresses": True, "ports": [{"port": 80, "targetPort": "proxy"}]}
+    cluster.create(requests.SERVICES, spec=spec)
+    return cluster
+
+
+@experiment(Behaviour.SIDECAR_PORTS_IN_ENDPOINTS, having=True, lacking=False)
+def find_a_sidecar_in_endpoints(release):
+    return "subsets" in publish_a_sidecar(release).list(requests.ENDPOINTS)[-1]
+
+
+@experiment(Behaviour.SIDECAR_PORTS_IN_SLICES, having=True, lacking=False)
+def find_a_sidecar_in_a_slice(release):
+    return bool(publish_a_sidecar(release).list(requests.ENDPOINT_SLICES)[-1].get("ports"))
+
+
+@experiment(Behaviour.ENDPOINTS_LABELLED, having={"endpoints.kubernetes.io/managed-by": "endpoint-controller"}, lacking=None)
+def read_the_labels_of_endpoints(release):
+    return publish_a_sidecar(release).list(requests.ENDPOINTS)[-1]["metadata"].get("labels")
+
+
+@experiment(Behaviour.ZONELESS_HINTS_OMITTED, having=None, lacking={"forZones": [{"name": ""}]})
+def prefer_close_endpoints_without_zones(release):
+    view = copy_view(publish_a_sidecar(release, trafficDistribution="PreferClose"), release, requests.SERVICES, PODS)
+    request = next(endpoint_slices(Flags()).reconcile(view, None, Key("default", "web"), 0))
+    return json.loads(request.body)["endpoints"][0].get("hints")
+
+
+@experiment(Behaviour.MIRRORED_ADDRESSES_NORMALIZED, having=["2001:db8::1"], lacking=["2001:db8:0::1"])
+def mirror_a_long_address(release):
+    cluster = Managed(release)
+    cluster.create(requests.SERVICES, spec=PORTS)
+    cluster.create(requests.ENDPOINTS, subsets=[PORTS | {"addresses": [{"ip": "2001:db8:0::1"}]}])
+    return cluster.list(requests.ENDPOINT_SLICES)[-1]["endpoints"][0]["addresses"]
+
+
+@experiment(Behaviour.PODS_DELETED_FIRST, having=200, lacking=404)
+def delete_a_namespace_whose_pod_stays(release):
+    cluster = Managed(release)
+    cluster.write(requests.create(requests.NAMESPACES.everywhere, {"metadata": {"name": "team"}}))
+    cluster.write(requests.create(PODS.path("team"), {"metadata": {"name": "a", "finalizers": ["a.io/b"]}, "spec": CONTAINERS}))
+    cluster.write(requests.delete_by_name(requests.NAMESPACES.path("", "team")))
+    cluster.run_for(6)
+    return cluster.send(requests.get(requests.SERVICE_ACCOUNTS.path("team", "default"))).code
+
+
+@experiment(Behaviour.POD_GENERATIONS_OBSERVED, having=True, lacking=False)
+def reject_a_pod_with_a_generation(release):
+    pod = make_pod("web", nodeSelector={"host": "b"})
+    pod["metadata"]["generation"] = 1
+    _, bodies = start_scheduler(release, ("pods", pod))
+    return b"observedGeneration" in bodies
+
+
+@experiment(Behaviour.STATEFUL_UPDATES_AWAIT_AVAILABILITY, having=1, lacking=2)
+def update_pods_that_are_not_available_yet(release):
+    cluster = Managed(release)
+    cluster.create(STATEFUL_SETS, spec=WORKLOAD | {"replicas": 2, "podManagementPolicy": "Parallel", "minReadySeconds": 99})
+    cluster.patch(STATEFUL_SETS, spec=NEW_TEMPLATE)
+    cluster.make_ready(1)
+    return cluster.list(STATEFUL_SETS)[0]["status"]["updatedReplicas"]
+
+
+@experiment(Behaviour.REPLICA_SET_NAMES_SHORTENED, having=1, lacking=0)
+def deploy_with_the_longest_name(release):
+    cluster = Managed(release)
+    cluster.create(DEPLOYMENTS, metadata={"name": "a" * 253}, spec=WORKLOAD)
+    return len(cluster.list(REPLICA_SETS))
+
+
+@experiment(Behaviour.GARBAGE_DELETED_BY_VERSION, having={"uid", "resourceVersion"}, lacking={"uid"})
+def collect_a_pod(release):
+    cluster = Managed(release)
+    cluster.stop("manager")
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "deleted", "uid": "1"}
+    cluster.create(PODS, metadata={"name": "web", "ownerReferences": [owner]}, spec=CONTAINERS)
+    step = garbage_collector(AS_RELEASED).reconcile(copy_view(cluster, release, PODS), None, Item(PODS, Key("default", "web")), 0)
+    request = next(step)
+    while request.method != "DELETE":
+        request = step.send(cluster.send(request))
+    return {*json.loads(request.body)["preconditions"]}
+
+
+@experiment(Behaviour.SIDECAR_HOST_PORTS_COUNTED, having=False, lacking=True)
+def place_two_sidecars_with_one_host_port(release):
+    pods = [make_pod("first", nodeName="a", initContainers=[SIDECAR]), make_pod("second", initContainers=[SIDECAR])]
+    snapshot = Snapshot.of_lists({"nodes": [make_node("a")], "pods": pods[:1]})
+    return bool(schedule(DEFAULT.with_release(release).profiles[0], PodInfo(pods[1]), snapshot).node)

@@ -62,7 +62,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     },
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
     "operators.md": {"faults": operators.tabulate_faults},
-    "releases.md": {"behaviours": releases.tabulate_behaviours},
+    "releases.md": {"behaviours": releases.tabulate_behaviours, "earlier-behaviours": releases.tabulate_earlier_behaviours},
     "reference/bugs.md": {"bugs": bugs.all_bugs},
     "reference/commands.md": {"commands": commands.sections},
     "reference/language.md": {"language": language.sections},

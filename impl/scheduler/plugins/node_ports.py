@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
+from kubeproof.impl.client.requests import Object
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -47,8 +50,12 @@ class NodePorts(Plugin):
         return None if host_ports(state.pod) else SKIP
 
     def filter(self, state: CycleState, node: NodeInfo) -> Status | None:
+        wanted = host_ports(state.pod)
         used = state.data.get(self.name, _used_ports(node))
-        return REJECTION if _have_conflict(host_ports(state.pod), used) else None
+        if not state.profile.release.has(Behaviour.SIDECAR_HOST_PORTS_COUNTED):
+            wanted = _collect_ports(state.pod.spec["containers"])
+            used &= _collect_ports(container for pod in node.pods for container in pod.spec["containers"])
+        return REJECTION if _have_conflict(wanted, used) else None
 
     def add_pod(self, state: CycleState, other: PodInfo, node: NodeInfo) -> None:
         if state.profile.bugs.shared_ports_freed:
@@ -68,7 +75,11 @@ def has_free_ports(pod: PodInfo, node: NodeInfo) -> bool:
 def host_ports(pod: PodInfo) -> frozenset[HostPort]:
     """The ports of its node that a pod opens."""
     sidecars = [each for each in pod.spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
-    ports = [port for container in [*sidecars, *pod.spec.get("containers", ())] for port in container.get("ports") or ()]
+    return _collect_ports([*sidecars, *pod.spec.get("containers", ())])
+
+
+def _collect_ports(containers: Iterable[Object]) -> frozenset[HostPort]:
+    ports = [port for container in containers for port in container.get("ports") or ()]
     return frozenset(
         [
             HostPort(port.get("protocol") or "TCP", port["hostPort"], port.get("hostIP") or EVERY_ADDRESS)

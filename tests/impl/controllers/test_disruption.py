@@ -32,6 +32,7 @@ def counts(bench: Bench, name: str = "web") -> tuple[int, int, int, int]:
         ({"maxUnavailable": "50%"}, (5, 2, 5, 3)),
         ({"maxUnavailable": 0}, (5, 5, 5, 0)),
         ({"minAvailable": 9}, (5, 9, 5, 0)),
+        ({}, (0, 0, 5, 0)),
     ],
 )
 def test_limits(spec: Any, expected: tuple[int, int, int, int]) -> None:

@@ -75,3 +75,47 @@ def test_ranges_of_nodes() -> None:
     world.do("DELETE", f"{NODES}/b")
     world.pass_time(1)
     assert world.get(f"{NODES}/e")["spec"]["podCIDR"] == ranges[1]
+
+
+FIRST = {"ip": "192.0.2.1"}
+SECOND = {"ip": "192.0.2.2"}
+HTTP = {"ports": [{"name": "http", "port": 80}]}
+ADMIN = {"ports": [{"name": "admin", "port": 81}]}
+
+
+@pytest.mark.parametrize(
+    ("subsets", "expected"),
+    [
+        pytest.param(
+            [HTTP | {"addresses": [FIRST]}, ADMIN | {"addresses": [FIRST]}], {(80, 81): [(None, True)]}, id="ports merge"
+        ),
+        pytest.param(
+            [HTTP | {"notReadyAddresses": [FIRST]}, HTTP | {"addresses": [FIRST]}], {(80,): [(None, False)]}, id="unready wins"
+        ),
+        pytest.param(
+            [HTTP | {"addresses": [FIRST | {"hostname": "a"}]}, ADMIN | {"addresses": [FIRST, SECOND]}],
+            {(80,): [("a", True)], (81,): [("a", True), (None, True)]},
+            id="the first hostname counts",
+        ),
+    ],
+)
+def test_subsets_are_repacked_before_they_are_mirrored(subsets: object, expected: object) -> None:
+    world = World(ENDPOINT_SLICE_MIRRORING)
+    world.create("web", SERVICES, spec=HTTP)
+    world.create("web", ENDPOINTS, subsets=subsets)
+    world.settle()
+    mirrored = {}
+    for value in world.get(SLICES)["items"]:
+        ports = tuple(port["port"] for port in value["ports"])
+        mirrored[ports] = [(endpoint.get("hostname"), endpoint["conditions"]["ready"]) for endpoint in value["endpoints"]]
+    assert mirrored == expected
+
+
+def test_a_service_with_a_reserved_label_has_its_endpoints_written_in_each_sync() -> None:
+    world = World(ENDPOINTS_OF_SERVICES)
+    world.create("web", SERVICES, spec=HTTP | {"selector": SELECTOR})
+    world.settle()
+    before = len(world.writes)
+    world.patch(f"{SERVICES}/web", {"metadata": {"labels": {"service.kubernetes.io/headless": ""}}})
+    world.settle()
+    assert len(world.writes) == before + 1

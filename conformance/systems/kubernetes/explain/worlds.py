@@ -50,7 +50,7 @@ from kubeproof.impl.client.requests import (
 )
 from kubeproof.impl.client.view import Index, Key, by_controller, key_of
 from kubeproof.impl.controllers.daemon_pods import target_of
-from kubeproof.impl.release import SUPPORTED
+from kubeproof.impl.release import KNOWN, SUPPORTED
 
 COUNTED = (PODS, NODES, REPLICA_SETS)
 """The collections whose objects a status counts."""
@@ -81,7 +81,7 @@ class Variation(NamedTuple):
 
 def list_variations(unknowns: Iterable[Unknown]) -> Iterator[Variation]:
     """Yield the values to try for some unknowns. Most have a high one and a low one."""
-    counts = {Unknown.POD_STATES: len(POD_STATES) + 1, Unknown.RELEASE: len(SUPPORTED)}
+    counts = {Unknown.POD_STATES: len(POD_STATES) + 1, Unknown.RELEASE: len(KNOWN)}
     for unknown in sorted(unknowns):
         for number in range(counts.get(unknown, 2)):
             yield Variation(unknown, number)
@@ -110,7 +110,7 @@ class World(Cache):
         self.unknowns: set[Unknown] = set()
         self._owner: Object | None = None
         if self._call.release is None:
-            self.release = SUPPORTED[self._choose_value(Unknown.RELEASE) or 0]
+            self.release = KNOWN[self._choose_value(Unknown.RELEASE) or 0]
 
     def _note_unknown(self, what: str) -> None:
         self._noted = what

@@ -42,7 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.verdicts import cite_invalid
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.view import Key
-from kubeproof.impl.release import SUPPORTED, Release
+from kubeproof.impl.release import KNOWN, Release
 
 METHODS = {"get": "GET", "create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
 USUAL_REQUEST_S = 0.005
@@ -186,7 +186,7 @@ def _decode_call(exchange: Exchange) -> Call:
     name = exchange.name or (str(response["metadata"].get("name", "")) if response else "")
     return Call(
         request.place,
-        request.sender if exchange.agent else "",
+        request.sender if exchange.agent or exchange.user else "",
         METHODS[request.verb],
         Resource(exchange.group_version, exchange.plural),
         Key("" if exchange.plural == "namespaces" else exchange.namespace, name),
@@ -216,7 +216,7 @@ def _decode_body(content: bytes) -> Any:
 def _read_release(agent: str) -> Release | None:
     """Return the release in a user agent such as kube-scheduler/v1.34.3."""
     found = re.match(r"[^/]*/v(\d+\.\d+)\.", agent)
-    return Release(found[1]) if found and found[1] in SUPPORTED else None
+    return Release(found[1]) if found and found[1] in KNOWN else None
 
 
 @lru_cache(maxsize=256)

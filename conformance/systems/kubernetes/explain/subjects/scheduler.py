@@ -212,7 +212,7 @@ def _list_nominations(decision: Decision) -> list[str]:
 
 def _evict(attempt: Attempt, victim: PodInfo) -> Steps:
     if preemptor := _find_preemptor(attempt, victim):
-        yield from _send(Eviction(preemptor, victim.node_name, (victim,)), attempt)
+        yield from _send(Eviction(preemptor, victim.node_name, (victim,), release=attempt.view.release), attempt)
 
 
 def _find_preemptor(attempt: Attempt, pod: PodInfo) -> PodInfo | None:

@@ -34,8 +34,9 @@ def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequen
 
 
 def _pick_updated(attempt: Attempt, slices: Sequence[Object], count: int) -> Sequence[Object]:
-    """Order slices as they are updated. A new one has no name yet, so its ports tell which update it becomes."""
-    updates = [call.body for call in attempt.calls if call.method == "PUT" and call.resource == ENDPOINT_SLICES]
+    """Order slices as they are updated, then as they are created. A new one has no name yet, so its ports tell its write."""
+    calls = [call for call in attempt.calls if call.resource == ENDPOINT_SLICES]
+    updates = [call.body for method in ("PUT", "POST") for call in calls if call.method == method]
 
     def is_update_of(value: Object, update: Object) -> bool:
         if name := value["metadata"].get("name"):
