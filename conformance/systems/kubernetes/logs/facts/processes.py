@@ -18,17 +18,33 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR
 from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
+from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER
 
 COMPONENTS = frozenset({"kube-controller-manager", "cloud-controller-manager", "kube-scheduler"})
 NO_ELECTORS = frozenset({"kubectl", "helm", "kube-apiserver"})
 """These clients may write a Lease without taking part in its election."""
 LOOPBACK = ("127.", "::1")
+COMPONENTS_OF_USERS = {
+    f"system:{SCHEDULER}": SCHEDULER,
+    f"system:{CONTROLLER_MANAGER}": CONTROLLER_MANAGER,
+    **{CONTROLLER_ACCOUNTS + account: CONTROLLER_MANAGER for account in ALL_ACCOUNTS.values()},
+}
+
+
+def identify_product(user: str, agent: str) -> str:
+    """Return the component to which a user belongs, or else the first part of the user agent.
+
+    A user agent starts with the name of the executable, which is k3s for all components of that distribution. It decides only
+    for a cloud's controller manager, which shares accounts such as node-controller with kube-controller-manager.
+    """
+    executable = agent.partition("/")[0]
+    return executable if "cloud" in executable else COMPONENTS_OF_USERS.get(user, executable)
 
 
 class Actor(NamedTuple):
     """The sender of a request.
 
-    `product` is the first part of its user agent. `credential` is a certificate or the pod of a token. `token` is the id of a
+    `product` is as `identify_product` names it. `credential` is a certificate or the pod of a token. `token` is the id of a
     token that a component may have requested for one of its controllers. `server` is the number of the log's clock.
     """
 

@@ -54,6 +54,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.heartbeats import read_heartbeat
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Servers
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 IRRELEVANT = re.compile(
     rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
@@ -68,7 +69,7 @@ COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
 """Others write only some fields of what they are sent."""
 MAX_CACHED_READS = 200
 """The decoded responses to the latest gets of this many objects are cached."""
-BUILT_IN_AGENTS = ("kube-controller-manager/", "kube-scheduler/")
+BUILT_IN = frozenset({CONTROLLER_MANAGER, SCHEDULER})
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 
 
@@ -208,7 +209,7 @@ class AuditReader:
 
     def _keep_exchange(self, event: AuditEvent, reference: _Reference, request: Request, code: int) -> None:
         """Keep a write of a built-in controller, or a request that shows what such a controller may have seen."""
-        is_built_in = event.user_agent.startswith(BUILT_IN_AGENTS)
+        is_built_in = self._processes.actors[request.actor].product in BUILT_IN
         if request.verb == "get":
             # Kubelets and standbys read their own objects all the time, and these reads add nothing.
             if code != 200 or not event.response_object or not (is_built_in or reference.resource == "pods"):

@@ -18,7 +18,7 @@ from msgspec import field
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Fields
-from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPONENTS, Actor, Processes
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPONENTS, Actor, Processes, identify_product
 from kubeproof.conformance.systems.kubernetes.objects.writes import identify_actor
 
 CLOCKS = 16
@@ -91,7 +91,7 @@ class Servers:
             clock.restarts.append(self._quiet_since)
             clock.is_one = len(self._uids) == 1 and not clock.is_mixed
         extra = user.extra or _Extra()
-        product = agent.partition("/")[0]
+        product = identify_product(user.username, agent)
         credential = "".join(extra.credential[:1])
         # Tokens rotate while a process runs. Its pod and its certificate stay.
         token = credential if credential.startswith("JTI=") else ""
