@@ -126,8 +126,11 @@ def advise(result: Result) -> str:
         return ""
     details = result.details
     violations = get_violations(result)
-    if violations and violations[0].advice:
-        return violations[0].advice
+    advice = violations[0].advice if violations else ""
+    if advice and isinstance(details, CheckDetails) and details.format != "kubernetes":  # It names only a harmless cause.
+        return f"next: {advice}; otherwise {_choose_next_step(result)}"
+    if advice:
+        return advice
     if isinstance(details, ExplorationDetails) and details.prevention:
         return f"prevented by: {details.prevention}"
     step = _choose_next_step(result)
