@@ -47,8 +47,8 @@ from kubeproof.impl.client.requests import Object
 
 Field = tuple[str | int, ...]
 
-BATCHES = 12
-FEW = 8
+BATCHES = 8
+"""A namespace gets at most so many mutations."""
 COMPONENTS = ("kube-controller-manager/", "kube-scheduler/")
 BODIES = ("requestObject", "responseObject")
 FLAGGED = ("violated", "unconfirmed", "unexplained")
@@ -132,14 +132,17 @@ class Mutator:
         """Return up to `count` mutations of different writes, in batches that have at most one in each namespace."""
         writes = [position for position, event in enumerate(self._events) if is_controller_write(event)]
         self._random.shuffle(writes)
-        batches: list[list[Mutation]] = [[] for _ in range(BATCHES)]
-        drawn: Counter[str] = Counter()
+        batches: dict[tuple[bool, int], list[Mutation]] = defaultdict(list)
+        drawn: dict[str, Counter[bool]] = defaultdict(Counter)
         for position in writes:
-            namespace = self._events[position]["objectRef"].get("namespace", "")
-            if drawn.total() < count and drawn[namespace] < BATCHES and (mutation := self._mutate(position)):
-                batches[drawn[namespace]].append(mutation)
-                drawn[namespace] += 1
-        return [batch for batch in batches if batch]
+            own = drawn[self._events[position]["objectRef"].get("namespace", "")]
+            # An object that outlives its deletion looks like a restore of etcd, which is a gap for the whole log.
+            is_deletion = self._events[position]["verb"] == "delete"
+            if count and own.total() < BATCHES and (mutation := self._mutate(position)):
+                batches[is_deletion, own[is_deletion]].append(mutation)
+                own[is_deletion] += 1
+                count -= 1
+        return [*batches.values()]
 
     def _mutate(self, position: int) -> Mutation | None:
         if self._events[position]["verb"] == "delete":
@@ -263,18 +266,12 @@ def explain_only(events: list[Object]) -> Iterator[None]:
 
 
 def check_batch(events: list[Object], batch: list[Mutation], is_eks: bool, snapshot: Path | None = None) -> dict[int, str]:
-    """Return the outcome of each mutation by its line.
-
-    One that makes the store seem to have lost writes leaves all others undecided. So a large batch without any find is halved.
-    """
+    """Return the outcome of each mutation by its line."""
     edits = {position: event for mutation in batch for position, event in mutation.edits.items()}
     with explain_only([events[mutation.position] for mutation in batch]):
         result = check_log([edits.get(position, event) for position, event in enumerate(events)], is_eks, snapshot)
     named = list_outcomes(result)
-    outcomes = {mutation.position + 1: named.get(mutation.position + 1, "unnoticed") for mutation in batch}
-    if len(batch) < FEW or any(outcome in FLAGGED for outcome in outcomes.values()):
-        return outcomes
-    return check_batch(events, batch[::2], is_eks, snapshot) | check_batch(events, batch[1::2], is_eks, snapshot)
+    return {mutation.position + 1: named.get(mutation.position + 1, "unnoticed") for mutation in batch}
 
 
 def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, snapshot: Path | None) -> str:

@@ -82,6 +82,8 @@ class Settings(NamedTuple):
     """Why the recording as a whole cannot show that a write is wrong."""
     custom: Collection[str] = ()
     """The controllers that users have replaced with their own. Their writes are not compared with the reference."""
+    live_nodes: Collection[str] = ()
+    """The nodes whose heartbeats are recorded."""
     common_time: tuple[float, float] = (-inf, inf)
     """The period that the logs of all API servers cover."""
     active_until: float = -inf

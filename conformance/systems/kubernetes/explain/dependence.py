@@ -14,6 +14,8 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import islice, takewhile
+from math import inf
+from operator import itemgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
@@ -25,8 +27,11 @@ from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
 from kubeproof.conformance.systems.kubernetes.explain.syncs import Sync, list_counterparts
-from kubeproof.conformance.systems.kubernetes.explain.worlds import START_S, Unknown, Variation, World, list_variations
-from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
+from kubeproof.conformance.systems.kubernetes.explain.worlds import COUNTED, START_S, Unknown, Variation, World, list_variations
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at
+from kubeproof.impl.client.requests import ENDPOINT_SLICES, PODS
+from kubeproof.impl.client.view import Key, by_label
+from kubeproof.impl.controllers.slices import SERVICE_NAME
 
 LIKELY_CACHES = 4
 """If the reference sends nothing like a write on so many caches, there are no fields to compare."""
@@ -44,6 +49,7 @@ class _Outcome(NamedTuple):
     misses: list[Miss]
     unknowns: frozenset[Unknown]
     has_lack: bool
+    is_stale: bool = False
 
     @property
     def is_equal(self) -> bool:
@@ -53,12 +59,10 @@ class _Outcome(NamedTuple):
 class _Probe(Search):
     """A search in a world. `outcome` is that of its last guess, which `repeat` runs again with other values."""
 
-    def __init__(
-        self, subject: Subject, world: World, key: Hashable, calls: Sequence[Call], earlier: Sequence[Call], call: Call
-    ) -> None:
-        super().__init__(subject, world, key, calls, earlier, [call])
+    def __init__(self, subject: Subject, world: World, key: Hashable, calls: Sequence[Call], earlier: Sequence[Call]) -> None:
+        super().__init__(subject, world, key, calls, earlier, calls[-1:])
         self._world = world
-        self._call = call
+        self._call = calls[-1]
 
     def _run(self, attempt: Attempt, omitted: frozenset[Omission], horizon: float) -> Sync:
         self._last = attempt, omitted, horizon
@@ -72,13 +76,16 @@ class _Probe(Search):
         try:
             requests = list_counterparts(self._subject, attempt, self._call, omitted, horizon)
         except READ_ERRORS:
+            if not (world.unknowns or world.lack or world.writes):
+                raise
             # The sync has needed more of an assumed object or response than that has, such as the template of a revision.
             return _Outcome([], frozenset(), has_lack=True)
+        is_stale = any(version.call.resource in COUNTED and version.call.key != self._call.key for _, version in omitted)
         misses = [
             Miss(request, (*compare_write(self._call, decode_body(request), world.store, self._subject.ignored),))
             for request in {request.body: request for request in requests}.values()
         ]
-        return _Outcome(sorted(misses, key=lambda miss: miss.distance), frozenset(world.unknowns), bool(world.lack))
+        return _Outcome(sorted(misses, key=lambda miss: miss.distance), frozenset(world.unknowns), bool(world.lack), is_stale)
 
 
 class Dependence:
@@ -87,7 +94,7 @@ class Dependence:
     def __init__(
         self, subject: Subject, store: Store, budget: Budget, key: Hashable, calls: Sequence[Call], explained: set[Call]
     ) -> None:
-        self._subject = subject
+        self._subject = subject._replace(start=subject.start_decided or subject.start)
         self._store = store
         self._budget = budget
         self._key = key
@@ -105,7 +112,7 @@ class Dependence:
         if Unknown.COUNTED_MEMBERS in likeliest[0].unknowns and self._has_all_counted(position):
             ruled_out.add(Unknown.COUNTED_MEMBERS)
         examined = set()
-        misses: list[Miss] = []
+        misses: list[tuple[float, Miss]] = []
         tried: list[Miss] = []
         for count, probe in enumerate(self._try_caches(position)):
             outcome = probe.outcome
@@ -118,13 +125,13 @@ class Dependence:
                 miss = self._vary(call, probe, outcome.unknowns - ruled_out)
                 if miss is None:
                     return None
-                misses.append(miss)
+                misses.append((min((len(whole.differences) for whole in outcome.misses), default=inf), miss))
             if count == MOST_CACHES:
                 break
             if count >= LIKELY_CACHES and not self._budget.pay(count, 1, is_decisive=True):
-                misses = [_keep_common(miss, tried) for miss in misses]
+                misses = [(distance, _keep_common(miss, tried)) for distance, miss in misses]
                 break
-        return min((miss for miss in misses if miss.differences), key=lambda miss: miss.distance, default=None)
+        return next((miss for _, miss in sorted(misses, key=itemgetter(0)) if miss.differences), None)
 
     def is_sent_with_others(self, position: int) -> bool:
         """Whether the reference sends a write if the further writes of its sync need not be logged."""
@@ -139,18 +146,41 @@ class Dependence:
             outcome = probe.repeat(variation)
             if outcome.has_lack or outcome.is_equal:
                 return None
-            others = [miss.differences for miss in outcome.misses]
-            if others and not first.request:
+            if outcome.misses and not first.request:
                 first = outcome.misses[0]
                 remaining = first.differences
-            if call.method == "PUT" and not (others and probe.outcome.misses):
-                # With some values the reference leaves the object as it is.
+            others = [miss.differences for miss in outcome.misses]
+            # With some values the reference leaves the object as it is. A slice it may replace instead.
+            is_left = call.method == "PUT" and bool(outcome.misses) != bool(probe.outcome.misses)
+            if is_left and call.resource != ENDPOINT_SLICES:
                 others.append(compare_stored(call, self._store) or ())
             for other in others:
-                remaining = tuple(difference for difference in remaining if _remains(difference, first.differences, other))
+                remaining = tuple(
+                    difference for difference in remaining if self._remains(call, difference, first.differences, other)
+                )
             if first.request and not remaining:
                 return None
         return first._replace(differences=remaining)
+
+    def _remains(self, call: Call, difference: Difference, first: Sequence[Difference], other: Sequence[Difference]) -> bool:
+        """Whether one of the differences in a first world is unaffected by the change to another world."""
+        path = difference.path
+        # An unknown that adds or removes one item of a list could do so with any.
+        has_other_items = _is_item(difference) and _find_items(first, path[:-1]) != _find_items(other, path[:-1])
+        if has_other_items and not self._is_known_endpoint(call, difference):
+            return False
+        # A world without an item says nothing about its fields.
+        return difference in other or any(len(outer) < len(path) and outer == path[: len(outer)] for outer, _, _ in other)
+
+    def _is_known_endpoint(self, call: Call, difference: Difference) -> bool:
+        """Whether a write lists a known pod. Unseen pods could only have pushed that into another slice."""
+        store = self._store
+        namespace = call.key.namespace
+        label = namespace, SERVICE_NAME, at(call.body, "metadata", "labels", SERVICE_NAME)
+        if len(store.select_keys(ENDPOINT_SLICES, by_label, label, call.began, call.ended)) > 1:
+            return False
+        pod = Key(namespace, str(at(difference.logged, "targetRef", "name")))
+        return store.find_value(PODS, pod, call.began) is not None
 
     def _has_all_counted(self, position: int) -> bool:
         """Whether the statuses around a write follow from the known objects, and none of them differs as the write does."""
@@ -168,7 +198,8 @@ class Dependence:
         if any(fields & self._find_differing(other) for other in statuses if self._calls[other] not in self._explained):
             return False
         # On an older cache, a deleted pod could stand for an unseen one.
-        witnesses = (other for other in statuses if self._list_likeliest(other)[0].is_equal)
+        outcomes = (self._list_likeliest(other)[-1] for other in statuses)
+        witnesses = (outcome for outcome in outcomes if outcome.is_equal and not outcome.is_stale)
         return len([*islice(witnesses, WITNESSES)]) == WITNESSES
 
     def _find_differing(self, position: int) -> set[tuple[str, ...]]:
@@ -194,8 +225,8 @@ class Dependence:
         probes = []
         for start in dict.fromkeys((position, position - count, position - min(1, count))):
             earlier = self._calls[max(0, start - NEIGHBOURS) : start]
-            world = World(self._store, self._subject, call, self._calls[start].began, earlier)
-            probes.append(_Probe(self._subject, world, self._key, self._calls[start : position + 1], earlier, call))
+            calls = self._calls[start : position + 1]
+            probes.append(_Probe(self._subject, World(self._store, self._subject, calls, earlier), self._key, calls, earlier))
         while probes := [probe for probe in probes if not probe.has_ended]:
             for probe in probes:
                 self._budget.spent += 1
@@ -213,18 +244,9 @@ def _is_status(call: Call) -> bool:
     return call.subresource == "status" and call.is_accepted
 
 
-def _remains(difference: Difference, first: Sequence[Difference], other: Sequence[Difference]) -> bool:
-    """Whether one of the differences in a first world is unaffected by the change to another world."""
-    path = difference.path
-    if _is_item(difference):
-        # An unknown that adds or removes one item of a list could do so with any.
-        before, after = (
-            {item.path for item in world if _is_item(item) and item.path[:-1] == path[:-1]} for world in (first, other)
-        )
-        if before != after:
-            return False
-    # A world without an item says nothing about its fields.
-    return difference in other or any(len(outer) < len(path) and outer == path[: len(outer)] for outer, _, _ in other)
+def _find_items(differences: Sequence[Difference], path: tuple[str, ...]) -> set[str]:
+    """Return the items that only one side has in a list."""
+    return {difference.path[-1] for difference in differences if _is_item(difference) and difference.path[:-1] == path}
 
 
 def _is_item(difference: Difference) -> bool:

@@ -25,8 +25,10 @@ from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependen
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
+from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_SETS
 from kubeproof.impl.release import SUPPORTED
 
+OWNED = (PODS, REPLICA_SETS, CONTROLLER_REVISIONS)
 LOSSY_SYNCS = 40
 """So many syncs are tried under the assumption that requests were lost."""
 STALLED_SYNCS = 200
@@ -87,8 +89,8 @@ class Explainer:
 
     def _examine_lack(self, call: Call) -> Deviation | None:
         """Return the deviation of a write with a difference that the lacks of the recording cannot excuse."""
-        # A deletion or a binding is a choice among objects, and has no fields that would be the same for each choice.
-        if call.method == "DELETE" or call.subresource == "binding" or self._subject.doubt(call):
+        # A deletion is a choice among objects, and has no fields that would be the same for each choice.
+        if call.method == "DELETE" or (self._subject.doubt(call) and not self._subject.start_decided):
             return None
         misses = []
         for key, position in self._positions[call].items():
@@ -96,10 +98,11 @@ class Explainer:
             if miss is None:
                 return None
             misses.append(miss)
-        if not misses:
+        # A new object names its owner, so no gap hides the key of its sync.
+        if not misses and not (call.method == "POST" and call.resource in OWNED):
             return None
         gap = Gap(GapKind.UNSETTLED, f"{self._lacks[call]}, but no value that was tried for that changes the difference")
-        return self._report(Status.UNEXPLAINED, call, misses[0], gap)
+        return self._report(Status.UNEXPLAINED, call, next(iter(misses), Miss()), gap)
 
     def _find_keys(self, call: Call) -> list[Hashable]:
         return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
@@ -177,7 +180,7 @@ class Explainer:
 
     def _may_have_overtaken(self, call: Call) -> bool:
         """Whether a write is right if concurrent ones of its sync were still in flight when the recording ended."""
-        if call.method == "PUT" or not self._store.is_near_end(call):
+        if call.method == "PUT" or call.subresource or self._subject.start_decided or not self._store.is_near_end(call):
             return False
         return any(self._dependences[key].is_sent_with_others(position) for key, position in self._positions[call].items())
 

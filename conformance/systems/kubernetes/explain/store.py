@@ -54,6 +54,7 @@ MANY_UNLOGGED = 3
 """So many missing writes suggest that a whole log is missing. Fewer affect only their namespaces."""
 IN_FLIGHT_S = 2
 """Concurrent requests end at most so far apart."""
+SILENCE_S = 60
 SILENT_PODS = 3
 """If so many pods of a node get no status and none does, its kubelet may use an API server whose log is missing."""
 UNKNOWN = object()
@@ -185,6 +186,12 @@ class Store:
     def has_unknown_change(self, namespace: str, since: float, until: float) -> bool:
         """Whether a pod or a ReplicaSet whose content is not recorded was written between two times."""
         return _has_between(self._unknown_changes.get(namespace, ()), since, until)
+
+    def is_silent(self, node: str) -> bool:
+        """Whether no request mentions a node, although others send heartbeats for longer than the node controller waits."""
+        live = self.settings.live_nodes
+        is_long = self.calls[-1].ended - self.calls[0].ended > SILENCE_S
+        return is_long and bool(live) and node not in live and not self.list_versions(NODES, Key("", node))
 
     def is_near_end(self, call: Call) -> bool:
         """Whether requests that were concurrent with a call may have ended too late to be recorded."""

@@ -80,3 +80,5 @@ class Subject(NamedTuple):
     """Whether its variants are stages of one real sync, which share the version of the owner."""
     creates_opaquely: bool = False
     """Whether the content of its new objects comes from outside the cluster. A creation can then be checked without its body."""
+    start_decided: Callable[[Attempt], Steps] | None = None
+    """Replaces `start` in an incomplete recording, if unseen objects could lead to any decision. It takes the logged one."""

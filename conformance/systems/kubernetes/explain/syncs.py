@@ -77,7 +77,7 @@ def list_counterparts(
         if logged is call:
             counterparts.append(request)
             # Objects with generated names share their path, so any of a batch may be the logged one.
-            return _accept(request, body) if call.method == "POST" else None
+            return _accept(request, body) if call.method == "POST" and not call.subresource else None
         if counterparts:
             return None
         if logged:

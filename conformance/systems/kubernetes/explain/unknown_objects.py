@@ -34,7 +34,8 @@ from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of
 from kubeproof.impl.controllers.services import HEADLESS
 
 LONG_AGO = timestamp(0)
-POD_STATES = ("Ready", "Running", "Pending", "Terminating", "Succeeded", "Failed")
+LIVE_STATES = ("Ready", "Running", "Pending")
+POD_STATES = (*LIVE_STATES, "Terminating", "Succeeded", "Failed")
 TWINNED = 8
 """So many known objects of a selection get twins, among them the first and the last."""
 
@@ -62,6 +63,13 @@ def put_in_state(pod: Object, state: str) -> Object:
     return pod | {"metadata": metadata, "status": status}
 
 
+def vary_pod(pod: Object, number: int, *, is_only_status: bool) -> Object | None:
+    """Return a pod in one of POD_STATES, or beyond them none. Before a write of its status, it was no nearer to its end."""
+    if not is_only_status:
+        return put_in_state(pod, POD_STATES[number]) if number < len(POD_STATES) else None
+    return pod | {"status": put_in_state(pod, LIVE_STATES[number % len(LIVE_STATES)])["status"]}
+
+
 # ---- stand-ins
 
 
@@ -72,6 +80,11 @@ def infer_node(name: str, call: Call, owner: Object | None) -> Object:
         if endpoint.get("nodeName") == name and "zone" in endpoint:
             labels[ZONE] = endpoint["zone"]
     return make_object(Key("", name), labels=labels)
+
+
+def make_unfit_node(name: str) -> Object:
+    """Return a node with a taint and without labels."""
+    return make_object(Key("", name)) | {"spec": {"taints": [{"key": "unknown", "effect": "NoSchedule"}]}}
 
 
 def infer_service(key: Key, call: Call, store: Store) -> Object | None:
@@ -163,13 +176,18 @@ def make_twins(resource: Resource, known: Sequence[Object], *, is_raised: bool) 
         elif resource == NODES and (is_raised or number % 2):
             yield twin | {"spec": {}}
         elif resource == NODES:
-            yield make_object(Key("", node)) | {"spec": {"taints": [{"key": "unknown", "effect": "NoSchedule"}]}}
+            yield make_unfit_node(node)
         elif resource == REPLICA_SETS:
             yield _vary_replica_set(twin, is_raised=is_raised)
         elif resource == CONTROLLER_REVISIONS:
             yield twin | {"data": {}, "revision": twin["revision"] + MANY}
         elif resource != ENDPOINT_SLICES:  # A further slice holds other pods, which their twins represent.
             yield twin
+
+
+def make_retired(replica_set: Object) -> Object:
+    """Return an empty ReplicaSet with another template and a later revision. No status counts it."""
+    return vary_fields(next(make_twins(REPLICA_SETS, [replica_set], is_raised=False)), SCALE, is_raised=False)
 
 
 def _vary_replica_set(twin: Object, *, is_raised: bool) -> Object:

@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.effects import is_deletion
 from kubeproof.conformance.systems.kubernetes.explain.versions import Version
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
-from kubeproof.impl.client.requests import REPLICA_SETS, Object
+from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, NODES, PODS, REPLICA_SETS, Object
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 
 Field = tuple[str, ...]
@@ -40,9 +40,14 @@ def _list_written(call: Call) -> Iterable[Field]:
     if call.method == "GET":
         return ()
     if is_deletion(call):
-        return () if call.resource.plural == "pods" else (ANYTHING,)
+        return () if call.resource in (PODS, NODES) else (ANYTHING,)
+    if (call.method, call.resource, call.subresource) == ("PATCH", PODS, "status") and call.sender and call.body:
+        # Controllers mark a pod before they delete it, and the scheduler says why it waits. No count depends on either.
+        return (STATUS,) if at(call.body, "status", "phase") else ()
     if call.subresource == "status":
         return (STATUS,)
+    if call.sender and call.method == "PUT" and call.resource in (ENDPOINTS, ENDPOINT_SLICES):
+        return ()  # Each sync computes anew all that it overwrites.
     if call.subresource == "scale":
         return SCALE
     if (call.sender, call.method, call.resource) == (DEPLOYMENT.name, "PUT", REPLICA_SETS):

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
-from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.store import Digest, Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     POD_STATES,
@@ -22,9 +22,11 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     infer_revisions,
     infer_service,
     make_object,
+    make_retired,
     make_revision,
     make_twins,
-    put_in_state,
+    make_unfit_node,
+    vary_pod,
     vary_stand_in,
 )
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
@@ -35,10 +37,11 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
     find_unsteady,
     vary_fields,
 )
-from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_START, Version
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_START, Version, make_stand_in
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     DAEMON_SETS,
+    ENDPOINT_SLICES,
     NODES,
     PERSISTENT_VOLUME_CLAIMS,
     PODS,
@@ -88,11 +91,17 @@ def list_variations(unknowns: Iterable[Unknown]) -> Iterator[Variation]:
 
 
 class World(Cache):
-    """The caches for one logged write, in a sync that began at `until`. `earlier` are the writes of its key before that."""
+    """The caches for the last of the logged writes of a sync. `earlier` are the writes of its key before that."""
 
-    def __init__(self, store: Store, subject: Subject, call: Call, until: float, earlier: Sequence[Call]) -> None:
+    def __init__(self, store: Store, subject: Subject, calls: Sequence[Call], earlier: Sequence[Call]) -> None:
+        call = calls[-1]
+        until = calls[0].began
+        self._base = min(other.base for other in calls if other.path == call.path)
         self.variation: Variation | None = None
         self._call = call
+        self._new_replica_sets = [
+            make_stand_in(other) for other in calls if (other.method, other.resource) == ("POST", REPLICA_SETS)
+        ]
         self._earlier = earlier
         self._may_lack_writes = bool(store.find_lack(call.began, call.key.namespace))
         self._open: dict[Hashable, str] = {}
@@ -137,10 +146,10 @@ class World(Cache):
         """Return a stand-in for an object that the cache lacks, unless it is known to be absent."""
         if not key.name or not self._is_unmentioned(resource, key):
             return None
-        if resource == PERSISTENT_VOLUME_CLAIMS and self._owner and self._call.resource != resource:
-            return make_object(key)  # A StatefulSet only makes sure that it exists.
+        if self._needs_only_existence(resource):
+            return make_object(key)
         value = None
-        if resource == NODES and self._call.resource.plural == "endpointslices":
+        if resource == NODES and self._call.resource == ENDPOINT_SLICES:
             value = infer_node(key.name, self._call, None)
         elif resource == SERVICES:
             value = infer_service(key, self._call, self.store)
@@ -151,6 +160,10 @@ class World(Cache):
             return None
         number = self._choose_value(Unknown.OBJECTS)
         return value if number is None else vary_stand_in(resource, value, is_raised=not number)
+
+    def _needs_only_existence(self, resource: Resource) -> bool:
+        """Whether these are the claims of a StatefulSet, which decide when it creates a pod, but not what it writes."""
+        return resource == PERSISTENT_VOLUME_CLAIMS and self._owner is not None and self._call.resource != resource
 
     def _is_unmentioned(self, resource: Resource, key: Key) -> bool:
         return not any(version.value for version in self.store.list_versions(resource, key))
@@ -169,6 +182,8 @@ class World(Cache):
         lack = self._open.get((resource, index, value))
         if not lack:
             return members
+        if resource == REPLICA_SETS and self._new_replica_sets and self._choose_value(Unknown.OTHER_MEMBERS) is not None:
+            return [*members, *map(make_retired, self._new_replica_sets)]
         number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
         inferred = [
             other for other in self._infer_members(resource, index, value) if self._is_unmentioned(resource, key_of(other))
@@ -184,7 +199,7 @@ class World(Cache):
                 self.note_lack(lack)
             return members
         if number:
-            inferred = []
+            inferred = [make_unfit_node(key_of(other).name) for other in inferred if resource == NODES]
         return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
 
     def _list_ever(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
@@ -209,21 +224,37 @@ class World(Cache):
 
     # ---- versions
 
+    def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
+        recent = super().list_recent(resource, key, until, digest)
+        if (resource, key) != (self._call.resource, self._call.key):
+            return recent
+        # The write names the version that its sync has read, so unknown ones before that excuse nothing.
+        return [version for version in recent if not version.lack or version.high >= self._base]
+
     def _read_version(self, key: Key, version: Version) -> Object | None:
         resource = version.call.resource
         if version not in self._fields:
             self._fields[version] = self._find_unknown_fields(key, version)
         fields = self._fields[version]
         value = version.value
+        is_written = (resource, key) == (self._call.resource, self._call.key)
+        if is_written and resource == PODS and version.lack and self._call.method == "PATCH":
+            self.note_lack(version.lack)
         if not fields or (resource == NODES and self._is_unmentioned(resource, key)):
             return value
-        is_written = (resource, key) == (self._call.resource, self._call.key)
         if resource == PODS and value and not is_written:
             number = self._choose_value(Unknown.POD_STATES)
             if number is None:
                 return value
-            return put_in_state(value, POD_STATES[number]) if number < len(POD_STATES) else None
-        if ANYTHING in fields and self._has_woken(version):
+            return vary_pod(value, number, is_only_status=fields == {STATUS} and version.lack == NO_START)
+        if resource == NODES and value and (self._owner or self._call.resource == ENDPOINT_SLICES):
+            number = self._choose_value(Unknown.OBJECTS)
+            if number is None:
+                return value
+            return infer_node(key.name, self._call, self._owner) if number else make_unfit_node(key.name)
+        if value and self._needs_only_existence(resource):
+            return value
+        if ANYTHING in fields and resource != NODES and self._has_woken(version):
             return None
         if not value or ANYTHING in fields or (is_written and not self._call.subresource):
             self.note_lack(version.lack or self.store.find_lack(self._call.began, self.namespace))

@@ -156,7 +156,9 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
         lack = "the clocks of the API servers differ"
     elif checker.context.audited.provider == GKE:
         lack = "GKE does not log when a request began"
-    settings = Settings(disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom)
+    settings = Settings(
+        disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom, live_nodes=checker.context.audited.live_nodes
+    )
     running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
     settings = settings._replace(active_until=min(clocks.now, clocks.find_common_time()[1]), running=running)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:

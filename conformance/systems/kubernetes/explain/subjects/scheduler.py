@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.explain.subjects.snapshots import 
     index_by_claim,
     index_decisions,
     list_orders,
+    list_possible_nodes,
     list_snapshots,
 )
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -31,18 +32,30 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.controller import Controller, Watched
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Object
 from kubeproof.impl.client.times import seconds
-from kubeproof.impl.client.view import by_node
+from kubeproof.impl.client.view import Key, by_node
 from kubeproof.impl.release import Behaviour, Release
-from kubeproof.impl.scheduler.framework import CycleState, Decision, PodInfo, Profile, Reserved, Snapshot, Status, schedule
+from kubeproof.impl.scheduler.framework import (
+    CycleState,
+    Decision,
+    ObjectInfo,
+    PodInfo,
+    Profile,
+    Reserved,
+    Snapshot,
+    Status,
+    schedule,
+)
 from kubeproof.impl.scheduler.framework.scheduling import NODES_MIN, filter_node, pre_filter
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.claims import SELECTED_NODE, all_claim_names
 from kubeproof.impl.scheduler.plugins.default_binder import DefaultBinder
+from kubeproof.impl.scheduler.plugins.tolerations import strict_taints, untolerated
 from kubeproof.impl.scheduler.plugins.volume_binding import VolumeBinding
 from kubeproof.impl.scheduler.writes import Eviction, Report
 
 NOMINATION = "nominatedNodeName"
 CONDITION_ORDER = "$setElementOrder/conditions"
+UNREACHABLE = {"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}
 DIGESTS = {PODS: digest_pod, NODES: digest_node}
 BUSY_BINDINGS_PER_S = 25
 """Half of the scheduler's default rate limit. Near that, a request waits for any time after its decision."""
@@ -240,6 +253,45 @@ def _displaces(decision: Decision, pod: PodInfo) -> bool:
     return False
 
 
+# ---- incomplete recordings
+
+
+def _start_decided(attempt: Attempt) -> Steps:
+    """Send the requests for the logged decision. Unseen pods may fill any node, and preempt or attract any pod."""
+    value = attempt.view.get(PODS, attempt.key)
+    call = attempt.calls[-1]
+    if value is None or call.resource != PODS:
+        return
+    pod = PodInfo(value)
+    _note_limits(attempt, pod)
+    if call.subresource == "binding":
+        node = at(call.body, "target", "name") or ""
+        yield from DefaultBinder().bind(pod, node if _may_fit(attempt, pod, node) else "")
+    elif _find_condition(call.body, "DisruptionTarget"):
+        yield from _send(Eviction(pod, pod.node_name, (pod,)), attempt)
+    else:
+        condition = _find_condition(value, "PodScheduled") | _find_condition(call.body, "PodScheduled")
+        reason = "SchedulerError" if condition.get("reason") == "SchedulerError" else "Unschedulable"
+        if not at(call.body, "status", "conditions"):
+            reason = ""
+        nomination = (at(call.body, "status") or {}).get(NOMINATION, pod.nominated_node) or ""
+        if nomination not in ("", pod.nominated_node) and not _may_fit(attempt, pod, nomination):
+            nomination = ""
+        yield from _send(Report(pod, reason, condition.get("message", ""), nomination), attempt)
+
+
+def _may_fit(attempt: Attempt, pod: PodInfo, name: str) -> bool:
+    """Whether a pod would fit a node without other pods. A node without heartbeats is unreachable, if it exists."""
+    store = attempt.view.store
+    if store.is_silent(name) and not store.find_lack(attempt.now, pod.namespace):
+        unreachable = ObjectInfo({"metadata": {"name": name}, "spec": {"taints": [UNREACHABLE]}})
+        return not untolerated(pod, strict_taints(unreachable))
+    if _has_waited_for_volumes(attempt, pod):
+        return True
+    node = attempt.view.get(NODES, Key("", name))
+    return bool(node and list_possible_nodes(pod, [node]))
+
+
 # ---- writes that never came
 
 
@@ -310,6 +362,7 @@ OF_SCHEDULER = (
         doubt=_state_doubt,
         # The scheduler is no Controller. This says only that a pod's own change wakes it.
         watcher=Controller(SCHEDULER, (Watched(PODS),), _do_nothing),
+        start_decided=_start_decided,
         cost=15,
         is_namespaced=False,
     ),

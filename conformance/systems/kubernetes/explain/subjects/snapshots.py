@@ -120,7 +120,7 @@ def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[S
         yield _make_snapshot(attempt, filter(None, [view.get(NODES, Key("", name)) for name in names]), pods.values())
         return
     nodes = view.all(NODES)
-    values = _read_pods(view, pod, [node] if node else ["", *_list_possible_nodes(pod, nodes)])
+    values = _read_pods(view, pod, [node] if node else ["", *list_possible_nodes(pod, nodes)])
     for namespace in scopes:
         values += view.select(PODS, by_namespace, namespace) if namespace else view.all(PODS)
     pods = {other.key: other for other in map(parse, values)}
@@ -157,7 +157,7 @@ def _find_scope(term: Object, namespace: str) -> str:
     return "" if term.keys() & {"namespaces", "namespaceSelector"} else namespace
 
 
-def _list_possible_nodes(pod: PodInfo, nodes: Iterable[Object]) -> list[str]:
+def list_possible_nodes(pod: PodInfo, nodes: Iterable[Object]) -> list[str]:
     """Return the nodes on which a pod would fit if they were empty. The pods of the others do not affect the decision."""
     empty = Snapshot.of([ObjectInfo(node) for node in nodes])
     rejections = all_rejections(NODE_FILTERS, pod, empty)

@@ -51,6 +51,8 @@ class Audited:
     """The provider of the managed cluster whose export the logs are."""
     has_controllers: bool = False
     """Whether they have a write of the controller manager or the scheduler."""
+    live_nodes: set[str] = field(default_factory=set)
+    """The nodes that have renewed their Leases."""
     is_test: bool = False
     """Whether the clients of a test have written them: with one clock, and with every write to the objects that they create."""
     trials: Trials = field(default_factory=Trials)

@@ -129,6 +129,7 @@ class ParallelReader:
         self._context.processes.merge(summary.processes, actors)
         audited.with_bodies |= summary.audited.with_bodies
         audited.without_bodies |= summary.audited.without_bodies
+        audited.live_nodes |= summary.audited.live_nodes
         audited.has_controllers |= summary.audited.has_controllers
         read = partial(_read_renumbered, spill, lines.place, self._servers.number, actors)
         self._facts.versioned.adopt(summary.versioned, read)

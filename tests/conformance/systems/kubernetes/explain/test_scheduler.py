@@ -177,6 +177,26 @@ def test_only_a_gap_about_its_own_node_excuses_a_binding(uncertain, status):
     assert [deviation.status for deviation in log.explain()] == [status]
 
 
+@pytest.mark.parametrize(
+    ("node", "live_nodes", "status"),
+    [
+        ("small", (), Status.UNEXPLAINED),
+        ("unseen", (), Status.UNDECIDED),
+        ("unseen", ("small", "unseen"), Status.UNDECIDED),
+        ("unseen", ("small",), Status.UNEXPLAINED),
+    ],
+)
+def test_a_late_start_excuses_no_binding_to_a_small_or_silent_node(node, live_nodes, status):
+    log = Log()
+    log.add_node("small", 1)
+    log.now += 60
+    log.add_pod("large", 2)
+    log.bind("large", node)
+    [deviation] = explain_writes(log.calls, Settings(live_nodes=live_nodes)).deviations
+    assert deviation.status is status
+    assert deviation.gap
+
+
 def test_another_profile_may_have_other_plugins():
     log = Log()
     log.add_node("a", 1)

@@ -1,0 +1,143 @@
+"""What a gap excuses. The oracle is the whole log: its cuts are right, and a planted value is wrong."""
+
+import gzip
+import json
+from functools import cache
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from benchmarks.explain_speed import AuditedCluster, build_template
+from benchmarks.mutated_writes import check_log
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.report.opening import describe_work
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, SERVICES, STATEFUL_SETS
+from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
+from tests.recorded import TESTDATA, needs_recordings
+
+pytestmark = pytest.mark.long
+
+
+def check(events):
+    return check_log(events, is_eks=False, snapshot=None)
+
+
+@cache
+def record_running_text(resource, is_scaled):
+    cluster = AuditedCluster()
+    template = build_template("web", "app:1")
+    template["spec"]["tolerations"] = [{"operator": "Exists"}]
+    size = {} if resource == DAEMON_SETS else {"replicas": 2}
+    cluster.create(SERVICES, "web", selector={"app": "web"}, ports=[{"port": 80}])
+    cluster.create(resource, "web", selector={"matchLabels": {"app": "web"}}, template=template, **size)
+    cluster.run_for(20)
+    start = len(cluster.events)
+    cluster.create(SERVICES, "other", ports=[{"port": 80}])
+    cluster.run_for(20)
+    template["spec"]["containers"][0]["image"] = "app:2"
+    cluster.change(resource, "web", **{"replicas": 4} if is_scaled else {"template": template})
+    return json.dumps(cluster.events[start:])
+
+
+def record_running(resource=DEPLOYMENTS, *, is_scaled=False):
+    """Return a rollout or a scaling, without the creation of the node, the Service and the workload."""
+    return json.loads(record_running_text(resource, is_scaled))
+
+
+def list_unexcused(events, event):
+    writes = [write for write in check(events).details.unexplained_writes if write.line == events.index(event) + 1]
+    return [difference.field for write in writes if write.status == "unexplained" for difference in write.differences]
+
+
+@pytest.mark.parametrize(
+    ("resource", "is_scaled"),
+    [(DEPLOYMENTS, False), (DEPLOYMENTS, True), (STATEFUL_SETS, False), (STATEFUL_SETS, True), (DAEMON_SETS, False)],
+)
+def test_no_gap_excuses_a_wrong_image(resource, is_scaled):
+    events = record_running(resource, is_scaled=is_scaled)
+    assert check(events).verdict is Verdict.HOLDS
+    event = select(events, "create", "pods")[0]
+    event["requestObject"]["spec"]["containers"][0]["image"] = "other:9"
+    assert list_unexcused(events, event) == ["spec.containers[0].image"]
+    assert check(events).verdict is not Verdict.HOLDS
+
+
+def test_unseen_pods_excuse_a_count_but_not_the_generation():
+    events = record_running(is_scaled=True)
+    event = select(events, "update", "replicasets", "status")[-1]
+    event["requestObject"]["status"] |= {"readyReplicas": 3, "observedGeneration": 7}
+    assert list_unexcused(events, event) == ["status.observedGeneration"]
+
+
+def test_neighbouring_statuses_rule_out_unseen_objects():
+    events = record_running()
+    event = select(events, "update", "deployments", "status")[-1]
+    event["requestObject"]["status"]["readyReplicas"] = 9
+    assert list_unexcused(events, event) == ["status.readyReplicas"]
+
+
+def test_an_unseen_service_and_node_excuse_ports_and_zones_but_not_the_state_of_a_pod():
+    events = record_running(is_scaled=True)
+    event = select(events, "update", "endpointslices")[-1]
+    event["requestObject"]["ports"][0]["port"] = 81
+    for endpoint in event["requestObject"]["endpoints"]:
+        endpoint["zone"] = "south"
+    assert list_unexcused(events, event) == []
+    endpoint["conditions"]["terminating"] = True
+    assert list_unexcused(events, event) == [f"endpoints[{endpoint['targetRef']['name']}].conditions.terminating"]
+
+
+def test_without_a_decided_write_the_property_is_not_checked():
+    events = select(record_running(), "update", "endpointslices")
+    result = check(events)
+    assert ID in result.details.not_judged
+    assert f"0 of {len(events)} writes decided" in describe_work(result)
+
+
+def test_a_log_may_end_between_the_writes_of_a_batch():
+    cluster = AuditedCluster()
+    template = build_template("work", "app:1")
+    template["spec"]["restartPolicy"] = "Never"
+    cluster.create(JOBS, "work", completionMode="Indexed", completions=3, parallelism=3, template=template)
+    _, second, third = select(cluster.events, "create", "pods")
+    assert list_statuses(check([*cluster.events[: cluster.events.index(second)], third])) == {"undecided"}
+
+
+def test_a_busy_log_may_end_before_the_cause_of_its_last_write():
+    events = record()
+    cause = select(events, "patch", "pods", "status")[-1]
+    reaction = select(events, "update", "endpoints")[-1]
+    events = [*events[: events.index(cause)], reaction]
+    assert check(events).verdict is Verdict.VIOLATED
+    reaction["requestReceivedTimestamp"] = events[-2]["requestReceivedTimestamp"]
+    assert check(events).verdict is Verdict.UNKNOWN
+
+
+@pytest.mark.parametrize("release", [pytest.param("1.34", marks=pytest.mark.slow), "1.36"])
+@pytest.mark.parametrize("seed", [0, *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 30)]])
+def test_no_cut_of_a_log_that_holds_is_violated(release, seed):
+    path = Path(__file__).with_name("released") / f"{release}.log.gz"
+    events = [*map(json.loads, gzip.decompress(path.read_bytes()).splitlines())]
+    start, end = sorted(Random(f"{release} {seed}").sample(range(1, len(events)), 2))
+    for cut in (slice(start, None), slice(end), slice(start, end)):
+        result = check(events[cut])
+        assert result.verdict in (Verdict.HOLDS, Verdict.UNKNOWN), (cut, result.message)
+
+
+@needs_recordings
+@pytest.mark.parametrize(
+    ("name", "verdict"),
+    [
+        ("running/daemon-unedited", Verdict.HOLDS),
+        ("running/daemon-wrong-image", Verdict.UNKNOWN),
+        ("neighbours/eks-wrong-image", Verdict.VIOLATED),
+        ("legal/daemon-log-starts-late", Verdict.HOLDS),
+        ("legal/foreground-deletion", Verdict.HOLDS),
+    ],
+)
+def test_real_logs_with_gaps(name, verdict):
+    result = check_file(str(TESTDATA / "trials" / "wild-logs" / f"{name}.log.gz"), None, Limits())
+    assert result.verdict is verdict, result.message
