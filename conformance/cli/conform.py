@@ -23,6 +23,7 @@ from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
 from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.scenarios.entries import (
     ComponentTests,
@@ -143,7 +144,7 @@ def _list_plans(component: Component, *, as_json: bool) -> None:
         if as_json:
             click.echo(json.dumps({"plan": name, "description": title, "file": str(path)}))
         else:
-            click.echo(f"{name}: {title}\n    {path}")
+            print_text([f"{name}: {title}", f"    {path}"])
 
 
 _add_command("controller-manager", "statefulset-rollout")

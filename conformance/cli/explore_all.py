@@ -40,7 +40,8 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     letters = assign_letters(HAZARDS)
     worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)
     figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
-    command = " ".join(("kubeproof explore", table.name, "-v --set", *table.settings, *Cell("WORKLOAD", "FAULT").settings))
+    shared = [setting for setting in table.settings if not setting.startswith(("workload=", "fault="))]
+    command = " ".join(("kubeproof explore", table.name, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
     lines = [
         f"{format_verdict(worst)}  {make_printable(table.name)}  ({figures})",
         *tabulate(make_rows(dict(zip(table.cells.values(), results, strict=True)), letters), heads=1),

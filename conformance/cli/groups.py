@@ -21,10 +21,10 @@ from kubeproof.conformance.jobs.manifests import BASE_SUBJECT
 from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.lines import select_brief
+from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.results import (
     INDENT,
     ResultFormatter,
-    format_release,
     format_result,
     format_verdict,
     make_printable,

@@ -15,6 +15,7 @@ from pathlib import Path
 import click
 
 from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
@@ -63,18 +64,18 @@ def init(examples: bool) -> int:
     if applications := _find_applications(folder):
         text += MANIFESTS
         for application in applications:
-            click.echo(make_printable(f"{name}: `kubeproof verify` explores {application}"))
+            print_text([make_printable(f"{name}: `kubeproof verify` explores {application}")])
     for key, patterns in _find_inputs(folder).items():
         text += f"{key} = {json.dumps(patterns, ensure_ascii=False)}\n"
-        click.echo(make_printable(f"{name}: `kubeproof verify` checks {', '.join(patterns)} ({key})"))
+        print_text([make_printable(f"{name}: `kubeproof verify` checks {', '.join(patterns)} ({key})")])
     text += _write_plan(folder, name)
     if text:
         _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
-    click.echo(f"{FILE}: {TABLE} says what `kubeproof verify` checks")
-    click.echo("found no manifests, operator, control plane, plan or trace: `kubeproof verify` fails until the table names one")
-    click.echo("`kubeproof init --examples` writes some to try")
+    print_text([f"{FILE}: {TABLE} says what `kubeproof verify` checks"])
+    print_text(["found no manifests, operator, control plane, plan or trace: `kubeproof verify` fails until the table names one"])
+    print_text(["`kubeproof init --examples` writes some to try"])
     return 0
 
 
@@ -111,7 +112,7 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
             else:
                 read_plan(path)
         except InvalidInput as error:
-            click.echo(make_printable(f"{path} looks like {kind.noun}, but is not added: {error}"))
+            print_text([make_printable(f"{path} looks like {kind.noun}, but is not added: {error}")])
         else:
             found.setdefault(keys[kind], []).append(glob.escape(path))
     if traces := _find_traces(root):
@@ -140,20 +141,20 @@ def _write_plan(folder: Path, configuration: str) -> str:
     try:
         plan = generate_first_plan(folder)
     except NoPlan as reason:
-        click.echo(make_printable(f"no plan for an operator is written: {reason}"))
+        print_text([make_printable(f"no plan for an operator is written: {reason}")])
         return ""
     if plan is None:
         return ""
     if not (folder / PLAN).exists():
         if plan.setup and not (folder / SETUP).exists():
             _append(folder / SETUP, plan.setup)
-            click.echo(f"{SETUP}: the objects that the samples need")
+            print_text([f"{SETUP}: the objects that the samples need"])
         _append(folder / PLAN, plan.text)
-        click.echo(f"{PLAN}: installs the operator, and creates and changes its samples")
+        print_text([f"{PLAN}: installs the operator, and creates and changes its samples"])
         for note in plan.notes:
-            click.echo(make_printable(f"{PLAN}: {note}"))
-    click.echo(
-        make_printable(f"{configuration}: `kubeproof verify` tests the operator with {PLAN}; build {plan.executable} first")
+            print_text([make_printable(f"{PLAN}: {note}")])
+    print_text(
+        [make_printable(f"{configuration}: `kubeproof verify` tests the operator with {PLAN}; build {plan.executable} first")]
     )
     return plan.configuration
 
@@ -167,7 +168,7 @@ def _write_examples(folder: Path) -> int:
                 shutil.copyfile(source, folder / name)  # without the mode: an installation may be read-only
     except OSError as error:
         raise click.ClickException(f"cannot write {error.filename or folder}: {error.strerror}") from error
-    click.echo(f"{folder}: {', '.join(sorted(path.name for path in folder.iterdir()))}")
+    print_text([f"{folder}: {', '.join(sorted(path.name for path in folder.iterdir()))}"])
     return 0
 
 

@@ -6,6 +6,7 @@ proofs, scenarios and traces instead (scenarios/verify.py).
 
 from __future__ import annotations
 
+import sys
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -25,6 +26,7 @@ from kubeproof.conformance.cli.options import (
     release_option,
 )
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.impl.release import Release
 
@@ -93,15 +95,19 @@ def verify(
         if release:
             raise click.UsageError("--release needs a configuration: what ships has pinned outcomes for the default")
         if not shipped:
-            click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
+            print_text(
+                [f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)"], sys.stderr
+            )
         from kubeproof.conformance.scenarios.verify import describe_skipped, run_groups
 
         if line := describe_skipped(is_quick=quick):
-            click.echo(line, err=True)
+            print_text([line], sys.stderr)
         return print_groups(run_groups(limits, cluster, jobs=jobs, is_quick=quick), report, verbose=report.verbose)
     for node in project.nodes:
         if not node.scenarios:
-            click.echo(f"{name_configuration(HERE)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
+            print_text(
+                [f"{name_configuration(HERE)}: the node {node.command!r} is not checked, as it has no scenarios"], sys.stderr
+            )
     verification = Verification(project, limits, base, out, release, jobs, keep_steps, cluster)
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))

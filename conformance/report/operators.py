@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
-from kubeproof.conformance.report.opening import advise
-from kubeproof.conformance.report.results import format_release, format_result, format_unchecked, format_verdict, make_printable
+from kubeproof.conformance.report.opening import advise, format_release
+from kubeproof.conformance.report.results import format_result, format_unchecked, format_verdict, make_printable
 from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, ComponentDetails, FailureGroup
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -30,10 +30,9 @@ def format_operator_result(result: Result) -> list[str]:
     groups = details.groups
     noun = "group" if len(groups) == 1 else "groups"
     failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
+    tests = "1 test" if details.tests == 1 else f"{details.tests:,} tests"
     version = details.version if isinstance(details, ComponentDetails) else None
-    figures = ", ".join(
-        filter(None, (version, f"{details.tests:,} tests{failed}", format_release(result), f"{result.seconds:.0f} s"))
-    )
+    figures = ", ".join(filter(None, (version, tests + failed, format_release(result), f"{result.seconds:.0f} s")))
     first = f"{format_verdict(result.verdict)}  {make_printable(result.subject)}  ({figures})"
     lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
     if lines and groups:

@@ -22,8 +22,6 @@ from kubeproof.conformance.report.lines import INDENT as INDENT
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.lines import make_printable as make_printable
 from kubeproof.conformance.report.opening import advise, describe_work, state_outcome
-from kubeproof.conformance.report.opening import format_release as format_release
-from kubeproof.conformance.report.opening import get_field_label as get_field_label
 from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation, RejectionDetails
 from kubeproof.conformance.run.details.failover import FailoverDetails
@@ -192,10 +190,7 @@ def format_check_result(result: Result, *, all_violations: bool = False) -> list
         body += detail(doubt, "more unconfirmed write", 1) if suspect.property in doubted else doubt
         doubted.add(suspect.property)
     if details.snapshot_command:
-        body += [
-            "to decide more writes, take a snapshot, copy the log again, and check both:",
-            keep_whole(details.snapshot_command),
-        ]
+        body.append(f"to decide more writes, take a snapshot, copy the log again, and check both: `{details.snapshot_command}`")
     body += _advise_on_policy(details)
     return [*lines, *indent(body)]
 

@@ -67,7 +67,7 @@ def test_a_property_that_reached_a_limit_is_not_checked() -> None:
     ids=lambda value: value if isinstance(value, str) else value[0],
 )
 def test_every_engine_counts_and_requires(command: list[str], name: str) -> None:
-    done = commands.run([*command, "--require", name, "--require", f"{name}x"])
+    done = commands.run([*command, "-v", "--require", name, "--require", f"{name}x"])
     assert done.returncode == 2
     assert " checked, " in done.stdout.splitlines()[0]
     assert f"did you mean {name}" in done.stdout

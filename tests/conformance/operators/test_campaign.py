@@ -369,7 +369,7 @@ def test_accepting_a_group_hides_no_other_effect(scripted: Any) -> None:
     found = result(service_account="default/manager")
     assert [(each.property, each.faults) for each in found.groups] == [("no_denied_request", [KILL])]
     assert [each["message"] for each in found.denied] == [f"get secrets in default, only after a fault, such as `{KILL}`"]
-    code, text = command("operator", "plan.yaml", "--accept", found.groups[0].id, "--", "manager")
+    code, text = command("operator", "plan.yaml", "--accept", found.groups[0].id, "-v", "--", "manager")
     assert (code, f" {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
 
 
