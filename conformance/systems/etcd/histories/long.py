@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.etcd.histories.report import (
     find_client_files,
     has_log,
     has_unique_revisions,
+    lacks_is_create,
 )
 from kubeproof.conformance.systems.etcd.histories.subjects import Coverage
 
@@ -49,7 +50,7 @@ def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) ->
         return None
     # The compiled code reads an absent field as 0, which it then doubts.
     has_doubts = not found.is_linearizable or found.low or found.doubts.reads[0]
-    if has_doubts and any(find_absent_fields(folder, limits)):
+    if lacks_is_create(folder, limits) or (has_doubts and any(find_absent_fields(folder, limits))):
         return None
     counts = found.counts
     coverage = Coverage(

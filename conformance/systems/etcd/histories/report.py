@@ -108,16 +108,21 @@ def find_absent_fields(folder: Path, limits: Limits) -> AbsentFields:
     """Return the fields that a report lacks, although it has objects that would have them."""
     reads = [*find_client_files(folder, "operations.json"), *find_client_files(folder, "serializable.json")]
     watches = find_client_files(folder, "watch.json")
-
-    def lacks(paths: Sequence[Path], name: bytes, sibling: bytes) -> bool:
-        return not _has_text(paths, name, limits) and _has_text(paths, sibling, limits)
-
     return AbsentFields(
-        version=lacks(reads, b'"Version"', b'"ModRevision"'),
-        counted=lacks(reads, b'"Count"', b'"ModRevision"'),
-        previous_version=lacks(watches, b'"Version"', b'"ModRevision"'),
-        is_create=lacks(watches, b'"IsCreate"', b'"Events"'),
+        version=_lacks(reads, b'"Version"', b'"ModRevision"', limits),
+        counted=_lacks(reads, b'"Count"', b'"ModRevision"', limits),
+        previous_version=_lacks(watches, b'"Version"', b'"ModRevision"', limits),
+        is_create=lacks_is_create(folder, limits),
     )
+
+
+def lacks_is_create(folder: Path, limits: Limits) -> bool:
+    """Return whether a report has events, but none that says whether it is a creation."""
+    return _lacks(find_client_files(folder, "watch.json"), b'"IsCreate"', b'"Type"', limits)
+
+
+def _lacks(paths: Sequence[Path], name: bytes, sibling: bytes, limits: Limits) -> bool:
+    return not _has_text(paths, name, limits) and _has_text(paths, sibling, limits)
 
 
 def _has_text(paths: Sequence[Path], text: bytes, limits: Limits) -> bool:
