@@ -133,6 +133,12 @@ def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
     return _name_skipped(row.judge(root, limits, **keywords), [folder])
 
 
+def _check_together(row: WholeFormat, inputs: Sequence[Recording], limits: Limits, keywords: Mapping[str, Any]) -> CheckedTrace:
+    assert row.merge is not None
+    folders = [Path(path) for path, _ in inputs if is_folder(Path(path))]
+    return _name_skipped(row.merge(inputs, limits, **keywords), folders)
+
+
 def _name_skipped(trace: CheckedTrace, folders: Sequence[Path]) -> CheckedTrace:
     if not folders:
         return trace
@@ -226,8 +232,7 @@ def check_merged(
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
             keywords["clock_skew"] = clock_skew
         if isinstance(row, WholeFormat):
-            merge = partial(row.merge, recordings, limits, **keywords)
-            return row.name, lambda: _name_skipped(merge(), [*filter(is_folder, map(Path, paths))])
+            return row.name, partial(_check_together, row, recordings, limits, keywords)
         merged = row.merge(recordings, limits, **keywords)
         if isinstance(merged, OpenedTrace):
             places.append(merged.place)
