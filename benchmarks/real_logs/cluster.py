@@ -6,7 +6,6 @@ The components have the users that kubeadm gives them, and each controller has i
 from __future__ import annotations
 
 import json
-import re
 import secrets
 import time
 from collections.abc import Mapping
@@ -34,23 +33,17 @@ from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
+from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, get, patch
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.node import Kubelet, Machine
 from kubeproof.impl.node.stand_in import StandIn
 
-MANUAL = Path(__file__).parents[2] / "docs/checking-kubernetes.md"
 NODE_NAMES = tuple(f"node-{number}" for number in range(1, 7))
 TURN_S = 0.1
 ELECTION_FLAGS = {"leader-elect-lease-duration": "120s", "leader-elect-renew-deadline": "100s"}
 """A busy machine must not end a leader."""
-
-
-def read_advised_policy() -> str:
-    """Return the audit policy that the manual advises."""
-    policies: list[str] = re.findall(r"```yaml\n(apiVersion: audit\.k8s\.io/v1\n.*?)```", MANUAL.read_text(), re.DOTALL)
-    return policies[0]
 
 
 class RealCluster:
@@ -125,7 +118,7 @@ class RealCluster:
             users.writelines(f"{self._tokens[name]},system:{name},{name}\n" for name in (CONTROLLER_MANAGER, SCHEDULER))
             users.writelines(f"{self._tokens[name]},system:node:{name},{name},system:nodes\n" for name in NODE_NAMES)
         policy = self._guard.folder / "policy.yaml"
-        policy.write_text(read_advised_policy())
+        policy.write_text(AUDIT_POLICY)
         flags |= {
             "authorization-mode": "Node,RBAC",
             "audit-policy-file": policy,

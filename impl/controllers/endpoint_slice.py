@@ -13,6 +13,7 @@ from kubeproof.impl.client.controller import Change, Controller, Next, Step, Wat
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
 from kubeproof.impl.controllers import services
+from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, reference_to
 from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, planned, ports_key, written
@@ -116,8 +117,9 @@ def _write(view: View, service: Object, groups: Iterable[Group], old: list[Objec
 
 
 def _is_empty(value: Object, empty: Object) -> bool:
-    labels = value["metadata"].get("labels")
-    return not value.get("endpoints") and not value.get("ports") and bool(labels == empty["metadata"]["labels"])
+    """Whether a slice can stay as the placeholder. An empty label equals an absent one (placeholderSliceCompare)."""
+    differing = labels_of(value).items() ^ labels_of(empty).items()
+    return not value.get("endpoints") and not value.get("ports") and not any(text for _, text in differing)
 
 
 def _empty(service: Object, family: str) -> Object:

@@ -88,6 +88,8 @@ def _scale(
     """Create or delete pods, and return the message of a failure, or ""."""
     surplus = len(pods) - replica_set["spec"]["replicas"]
     if surplus < 0:
+        if not labels_of(replica_set["spec"]["template"]):
+            return "unable to create pods, no labels"  # RealPodControl sends no request for such a pod.
         new = create(PODS.path(replica_set["metadata"]["namespace"]), pod_of(replica_set["spec"]["template"], replica_set))
         _, problem = yield from create_slowly([new] * min(-surplus, BURST))
         return problem

@@ -37,8 +37,10 @@ def _reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
                 rules += (rule for rule in part.get("rules") or () if rule not in rules)
     if rules != (role.get("rules") or []):
         # Without a uid, the apply creates the role again if it was deleted meanwhile (applyClusterRoles).
-        metadata = {"name": key.name}
-        body = json.dumps({"apiVersion": VERSION, "kind": "ClusterRole", "metadata": metadata, "rules": rules}).encode()
+        applied: Object = {"apiVersion": VERSION, "kind": "ClusterRole", "metadata": {"name": key.name}}
+        if rules:  # An apply removes the field that it omits, unless another manager owns it.
+            applied["rules"] = rules
+        body = json.dumps(applied).encode()
         query = {"fieldManager": NAME, "force": "true"}
         yield from sent(Request("PATCH", CLUSTER_ROLES.path(*key), query, {"content-type": APPLY_PATCH}, body))
 

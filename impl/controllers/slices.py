@@ -104,17 +104,17 @@ def _may_become(old: Object, new: Object) -> bool:
 
 def written(plan: Plan, namespace: str, pick: Pick = first) -> Work:
     """Write the slices of a plan. One that is to go becomes a new one if that is possible, in the order of `pick`."""
-    new = [*pick(plan.new, len(plan.new))]
+    new = [*plan.new]
     changed = [*plan.changed]
     surplus = [*plan.surplus]
     for each in pick(plan.surplus, len(plan.surplus)):
-        match = next((other for other in new if _may_become(each, other)), None)
-        if match:
+        if candidates := [other for other in new if _may_become(each, other)]:
+            (match,) = pick(candidates, 1)
             new.remove(match)
             surplus.remove(each)
             # The new slice takes the name, and overwrites whichever version is stored (reconciler.go, finalize).
             changed.append(match | {"metadata": match["metadata"] | {"namespace": namespace, "name": each["metadata"]["name"]}})
-    for each in new:
+    for each in pick(new, len(new)):
         yield from created(ENDPOINT_SLICES.path(namespace), each)
     for each in pick(changed, len(changed)):
         yield from sent_unless_gone(replace(ENDPOINT_SLICES.path(*key_of(each)), each))

@@ -1,18 +1,23 @@
 """Objects that are legal but rare, with what the real controllers do for them (benchmarks/real_logs)."""
 
+from kubeproof.impl.client.requests import SERVICES
+from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
 from kubeproof.impl.controllers.stateful_set import stateful_set
-from tests.impl.controllers.bench import Bench, workload
+from tests.impl.controllers.bench import Bench, conditions, workload
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
 
-def test_a_template_needs_no_labels():
+def test_a_template_without_labels_gets_no_pods():
     bench = Bench(replica_set(AS_RELEASED))
     spec = workload(replicas=1) | {"selector": {"matchExpressions": [{"key": "app", "operator": "DoesNotExist"}]}}
     bench.create("ReplicaSet", "web", spec=spec | {"template": {"spec": spec["template"]["spec"]}})
-    assert bench.get("ReplicaSet", "web")["status"]["fullyLabeledReplicas"] == 1
+    assert conditions(bench.get("ReplicaSet", "web")) == {"ReplicaFailure": "True FailedCreate"}
+    assert not bench.all("Pod")
 
 
 def test_a_claim_gets_the_finalizers_of_its_template():
@@ -27,3 +32,31 @@ def test_a_negative_history_limit_keeps_all_revisions():
     bench.create("StatefulSet", "web", spec=workload(replicas=1, revisionHistoryLimit=-1))
     bench.patch("StatefulSet", "web", {"spec": {"template": {"metadata": {"annotations": {"version": "2"}}}}})
     assert len(bench.all("ControllerRevision")) == 2
+
+
+def test_an_empty_label_does_not_replace_a_placeholder_slice():
+    bench = Bench(endpoint_slices(DEFAULT))
+    bench.send(
+        "POST", SERVICES.path("default"), {"metadata": {"name": "web"}, "spec": {"selector": {"a": "b"}, "clusterIP": "None"}}
+    )
+    bench.settle()
+    for text, updates in (("", 0), ("front", 1)):
+        bench.send(
+            "PATCH", SERVICES.path("default", "web"), {"metadata": {"labels": {"tier": text}}}, "application/merge-patch+json"
+        )
+        bench.settle()
+        assert len(bench.bodies("PUT")) == updates
+
+
+def test_the_last_aggregated_rule_is_removed_by_omission():
+    bench = Bench(ROLE_AGGREGATION)
+    labels = {"part-of": "all"}
+    rule = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
+    bench.send("POST", CLUSTER_ROLES.everywhere, {"metadata": {"name": "part", "labels": labels}, "rules": [rule]})
+    aggregation = {"clusterRoleSelectors": [{"matchLabels": labels}]}
+    bench.send("POST", CLUSTER_ROLES.everywhere, {"metadata": {"name": "all"}, "aggregationRule": aggregation})
+    bench.settle()
+    bench.send("DELETE", CLUSTER_ROLES.path("", "part"))
+    bench.settle()
+    assert [body.get("rules") for body in bench.bodies("PATCH", "/all")] == [[rule], None]
+    assert not bench.send("GET", CLUSTER_ROLES.path("", "all")).get("rules")

@@ -18,7 +18,9 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_re
 from kubeproof.conformance.systems.kubernetes.explain.effects import UnknownEffect, apply_patch
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.quantities import InvalidQuantity, parse
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.client.requests import DEPLOYMENTS, Object
 
@@ -28,6 +30,8 @@ SETS = frozenset(
     {"conditions", "endpoints", "subsets", "addresses", "notReadyAddresses", "ports", "succeeded", "failed", "volumes"}
 )
 """The lists that controllers fill in the order of a map or of their cache."""
+TIE_BREAKERS = {"endpoints": ("addresses", "hostname"), "ports": ("protocol", "appProtocol")}
+"""What orders the items of a set that have the same name, as those of mirrored Endpoints may."""
 POINTERS = frozenset({"gracePeriodSeconds", "terminationGracePeriodSeconds", "runAsUser", "automountServiceAccountToken"})
 """Fields whose zero value differs from their absence. Encoders may omit that of any other."""
 MINOR = frozenset({"annotations", "reason", "hints", "preconditions", "propagationPolicy", "terminatingReplicas", "startTime"})
@@ -108,7 +112,7 @@ def _compare(path: tuple[str, ...], logged: Any, wanted: Any, ignored: frozenset
                 yield Difference((*path, name), logged.get(name), wanted.get(name))
             elif logged[name] != wanted[name]:
                 yield from _compare((*path, name), logged[name], wanted[name], ignored)
-    elif not _is_equivalent(field, logged, wanted):
+    elif not _is_equivalent(field, logged, wanted) and not _is_same_usage(path, logged, wanted):
         yield Difference(path, logged, wanted)
 
 
@@ -120,8 +124,17 @@ def _is_equivalent(field: str, logged: Any, wanted: Any) -> bool:
     return not logged and not wanted and field not in POINTERS
 
 
+def _is_same_usage(path: tuple[str, ...], logged: Any, wanted: Any) -> bool:
+    """Whether a quota's sums are equal. A sum has the notation of its first term, and a cache lists pods in any order."""
+    with suppress(InvalidQuantity):
+        return path[:2] == ("status", "used") and parse(logged).nanos == parse(wanted).nanos
+    return False
+
+
 def _name_items(field: str, items: list[Any]) -> dict[str, Any]:
     """Return the items of a list by their part of a path: `[0]`, or in a set something like `[Ready]`."""
+    if field in TIE_BREAKERS:
+        items = sorted(items, key=lambda item: [str(at(item, name)) for name in TIE_BREAKERS[field]])
     named = {}
     for index, item in enumerate(items):
         name = f"[{_identify(item) if field in SETS else index}]"

@@ -36,15 +36,18 @@ def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequen
 def _pick_updated(attempt: Attempt, slices: Sequence[Object], count: int) -> Sequence[Object]:
     """Order slices as they are updated, then as they are created. A new one has no name yet, so its ports tell its write."""
     calls = [call for call in attempt.calls if call.resource == ENDPOINT_SLICES]
-    updates = [call.body for method in ("PUT", "POST") for call in calls if call.method == method]
+    # Fewer than all are picked to replace old slices. One that is created is not among them, even if its failure ends the sync.
+    turns = {"PUT": 0, "POST": 3 if count < len(slices) else 1}
+    unwritten = 2, 0
 
-    def is_update_of(value: Object, update: Object) -> bool:
+    def is_write_of(value: Object, body: Object) -> bool:
         if name := value["metadata"].get("name"):
-            return bool(name == at(update, "metadata", "name"))
-        return value["addressType"] == update["addressType"] and ports_key(value["ports"]) == ports_key(update.get("ports"))
+            return bool(name == at(body, "metadata", "name"))
+        return value["addressType"] == at(body, "addressType") and ports_key(value["ports"]) == ports_key(body.get("ports"))
 
-    def rank(value: Object) -> int:
-        return next((index for index, update in enumerate(updates) if is_update_of(value, update)), len(updates))
+    def rank(value: Object) -> tuple[int, int]:
+        writes = (index for index, call in enumerate(calls) if call.method in turns and is_write_of(value, call.body))
+        return min(((turns[calls[index].method], index) for index in writes), default=unwritten)
 
     return sorted(slices, key=rank)[:count]
 
