@@ -13,7 +13,7 @@ from playwright.sync_api import sync_playwright
 ROOT = Path(__file__).parents[1]
 PICTURES = {
     "rollout": ("manifests examples/chart.yaml --nodes 3 --event rollout", ".story"),
-    "incident": ("check examples/failover", ".time-axis svg"),
+    "incident": ("check examples/failover", ".time-axis .chart"),
     "outages": ("failover examples/cluster.yaml --seeds 1", ".outages"),
     "report": ("explore election-no-fencing", ".run"),
 }
