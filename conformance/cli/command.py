@@ -26,7 +26,8 @@ class Option(click.Option):
     def __init__(
         self, *declarations: Any, aliases: Sequence[str] = (), stands_for: str = "", is_common: bool = False, **attributes: Any
     ) -> None:
-        super().__init__(*declarations, hidden=bool(stands_for), **attributes)
+        super().__init__(*declarations, **attributes)
+        self.hidden = bool(stands_for)
         self.aliases = aliases
         self.stands_for = stands_for
         self.is_common = is_common
@@ -74,7 +75,8 @@ class Command(click.Command):
                 raise InvalidInput(where, line, "; ".join([problem, *hints])) from error
             raise
         except click.UsageError as error:
-            error.message = "; ".join([error.message, *_list_hints(ctx)])
+            if hints := _list_hints(ctx):
+                ctx.fail("; ".join([error.format_message(), *hints]))
             raise
         if ctx.meta.get(HAS_REJECTED) and (hints := _list_hints(ctx)):
             print_text(hints, sys.stderr)

@@ -23,6 +23,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 COMMANDS = {"scenario": "explore", "scenario of a bug": "bugs", "specification": "prove", "link": "prove"}
 """The command that takes an id, by the first heading of its table."""
+CATALOGUES = (manual.PROPERTIES, manual.HAZARDS, manual.BUGS, manual.SCENARIOS, manual.SPECIFICATIONS)
+"""The pages that define ids. Others may only add a detail."""
 GROUP_SUFFIX = re.compile(r"-[0-9a-f]{6}(@.*)?$")
 """What follows the property in the id of a group of failed tests."""
 
@@ -84,7 +86,7 @@ def find_entries(id_: str, entries: Sequence[Entry] = ()) -> list[Entry]:
 
     def rank(entry: Entry) -> tuple[bool, int, bool]:
         is_alias = "aliases" in entry.headings and entry.ids[0] != name
-        return is_alias, kinds.index(entry.kind), not entry.page.startswith("reference/")
+        return is_alias, kinds.index(entry.kind), entry.page not in CATALOGUES
 
     return sorted(found, key=rank)
 

@@ -14,7 +14,7 @@ from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS as OF_
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
 from kubeproof.conformance.conform.store import needs, progress
-from kubeproof.conformance.explore.judge import DEADLOCK
+from kubeproof.conformance.explore.system import DEADLOCK
 from kubeproof.conformance.proofs.work import CONTROLS
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS

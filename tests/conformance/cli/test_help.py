@@ -179,5 +179,5 @@ for name in cli.commands:
 print(*sys.modules, file=sys.stderr)
 """
     loaded = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stderr.split()
-    heavy = {"yaml", "numpy", "z3", "jinja2", "rich", "kubeproof.models", "kubeproof.impl.client", "kubeproof.impl.raft"}
+    heavy = {"yaml", "numpy", "z3", "jinja2", "rich", "kubeproof.models", "kubeproof.impl.store", "kubeproof.impl.raft"}
     assert not heavy.intersection(loaded)

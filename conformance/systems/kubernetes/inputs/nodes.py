@@ -140,7 +140,7 @@ def _make_pod(workload: Found, template: Object) -> PodInfo:
 def _parse_size(text: str | None) -> dict[str, str]:
     if text is None:
         return {}
-    size = {}
+    size: dict[str, str] = {}
     for part in text.split(","):
         name, _, amount = (word.strip() for word in part.partition("="))
         try:
