@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Subject
 from kubeproof.conformance.systems.kubernetes.explain.syncs import Sync, list_counterparts
+from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import UnknownTemplate
 from kubeproof.conformance.systems.kubernetes.explain.worlds import COUNTED, START_S, Unknown, Variation, World, list_variations
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, PODS
@@ -41,6 +42,10 @@ NEIGHBOURS = 20
 NEAR_STATUSES = 6
 WITNESSES = 2
 """Of the NEAR_STATUSES around a write, so many must follow from the known objects to rule out further ones."""
+
+
+class UnfitValue(Exception):
+    """The reference has failed on an assumed object or response, which no API server has validated."""
 
 
 class _Outcome(NamedTuple):
@@ -75,11 +80,14 @@ class _Probe(Search):
         world.variation = variation
         try:
             requests = list_counterparts(self._subject, attempt, self._call, omitted, horizon)
-        except READ_ERRORS:
-            if not (world.unknowns or world.lack or world.writes):
-                raise
-            # The sync has needed more of an assumed object or response than that has, such as the template of a revision.
+        except UnknownTemplate:
             return _Outcome([], frozenset(), has_lack=True)
+        except READ_ERRORS as error:
+            if not (world.unknowns or world.writes or world.lack):
+                raise
+            if world.lack:
+                return _Outcome([], frozenset(), has_lack=True)  # The write is undecided, whatever the sync would have done.
+            raise UnfitValue(type(error).__name__) from error
         is_stale = any(version.call.resource in COUNTED and version.call.key != self._call.key for _, version in omitted)
         misses = [
             Miss(request, (*compare_write(self._call, decode_body(request), world.store, self._subject.ignored),))
@@ -105,6 +113,8 @@ class Dependence:
     def find_unexcused(self, position: int) -> Miss | None:
         """Return the nearest write of the reference with the differences that no unknown can change, or None."""
         call = self._calls[position]
+        if call.method == "PUT" and call.began < self._store.calls[0].ended + START_S and call.release:
+            return None  # It may end a sync that has read anything, before the recording.
         likeliest = self._list_likeliest(position)
         if likeliest[-1].is_equal or likeliest[-1].has_lack or not any(outcome.misses for outcome in likeliest):
             return None
@@ -235,9 +245,12 @@ class Dependence:
 
 
 def may_share_sync(earlier: Call, call: Call, store: Store) -> bool:
-    """Whether a write may continue the sync of an earlier one. No sync goes on to replace what it has just stored."""
-    is_stored = earlier.method == "PUT" and earlier.is_accepted and earlier.path == call.path
-    return not is_stored and not _is_status(earlier) and call.began < earlier.ended + store.settings.lag_s
+    """Whether a write may continue the sync of an earlier one. A sync ends with its status, or with the same update."""
+    if call.began >= earlier.ended + store.settings.lag_s:
+        return False
+    if earlier.method == "PUT" and earlier.is_accepted and earlier.path == call.path:
+        return earlier.base == call.base  # A Deployment's second status in one sync conflicts with its first.
+    return not _is_status(earlier)
 
 
 def _is_status(call: Call) -> bool:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
 
@@ -21,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, matters
-from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependence, may_share_sync
+from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependence, UnfitValue, may_share_sync
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
@@ -79,22 +80,24 @@ class Explainer:
                 check()
                 deviations[call] = self._explain(call)
         for call in self._positions:
-            if call in self._explained:
-                yield call, None
-            elif call in self._lacks:
+            deviation = None if call in self._explained else deviations[call]
+            if deviation and call in self._lacks:
                 check()
-                yield call, self._examine_lack(call) or deviations[call]
-            else:
-                yield call, deviations[call]
+                deviation = self._examine_lack(call, deviation) or deviation
+            yield call, deviation
 
-    def _examine_lack(self, call: Call) -> Deviation | None:
-        """Return the deviation of a write with a difference that the lacks of the recording cannot excuse."""
+    def _examine_lack(self, call: Call, deviation: Deviation) -> Deviation | None:
+        """Return an undecided write as unexplained, if it has a difference that the lacks of the recording cannot excuse."""
         # A deletion is a choice among objects, and has no fields that would be the same for each choice.
         if call.method == "DELETE" or (self._subject.doubt(call) and not self._subject.start_decided):
             return None
         misses = []
         for key, position in self._positions[call].items():
-            miss = self._dependences[key].find_unexcused(position)
+            try:
+                miss = self._dependences[key].find_unexcused(position)
+            except UnfitValue as error:
+                reason = f"{self._lacks[call]}, and the reference has raised {error} on a value that was tried for that"
+                return deviation._replace(status=Status.UNEXPLAINED, gap=Gap(GapKind.FAILED_WORK, reason))
             if miss is None:
                 return None
             misses.append(miss)
@@ -182,7 +185,9 @@ class Explainer:
         """Whether a write is right if concurrent ones of its sync were still in flight when the recording ended."""
         if call.method == "PUT" or call.subresource or self._subject.start_decided or not self._store.is_near_end(call):
             return False
-        return any(self._dependences[key].is_sent_with_others(position) for key, position in self._positions[call].items())
+        with suppress(UnfitValue):
+            return any(self._dependences[key].is_sent_with_others(position) for key, position in self._positions[call].items())
+        return False
 
     def _list_options(self, call: Call, lag_s: float, skew_s: float, *, is_stalled: bool = False) -> Iterator[_Option]:
         subject = self._subject
@@ -243,7 +248,7 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
         if self._store.is_disturbed(call.began):
             return Gap(GapKind.UNSETTLED, "the control plane was disturbed, so the cache may have been older")
-        if self._store.is_near_end(call) and self._store.ends_busy:
+        if self._store.is_near_end(call) and self._store.is_concurrent(call):
             return Gap(GapKind.UNSETTLED, "it may react to a write that was still in flight when the logs ended")
         if reason := self._subject.doubt(call):
             return Gap(GapKind.UNSETTLED, reason)

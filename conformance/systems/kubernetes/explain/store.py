@@ -10,8 +10,6 @@ from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
-from functools import cached_property
-from itertools import pairwise
 from math import inf
 from operator import attrgetter
 from typing import NamedTuple
@@ -197,12 +195,10 @@ class Store:
         """Whether requests that were concurrent with a call may have ended too late to be recorded."""
         return not self.settings.is_complete and call.ended > self.calls[-1].ended - IN_FLIGHT_S
 
-    @cached_property
-    def ends_busy(self) -> bool:
-        """Whether writes overlap at the end of the recording. One is logged after watches have delivered it."""
-        first = bisect_left(self.calls, self.calls[-1].began - IN_FLIGHT_S, key=attrgetter("ended"))
-        writes = [call for call in self.calls[first:] if call.method != "GET"]
-        return any(later.began < earlier.ended for earlier, later in pairwise(writes))
+    def is_concurrent(self, call: Call) -> bool:
+        """Whether a call near the end overlaps another write. A write is logged only after watches have delivered it."""
+        first = bisect_left(self.calls, call.began, key=attrgetter("ended"))
+        return any(other is not call and other.method != "GET" and other.began < call.ended for other in self.calls[first:])
 
     def is_disturbed(self, time: float) -> bool:
         """Whether caches may have lagged more than usual at a time."""

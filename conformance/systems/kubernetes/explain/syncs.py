@@ -94,7 +94,9 @@ def _has_same_target(call: Call, request: Request, body: Any) -> bool:
     if call.method != request.method or call.path != request.path:
         return False
     if call.method == "PUT":
-        return read_revision(body) == call.base or at(body, "metadata", "resourceVersion") == ANY_REVISION
+        if at(body, "metadata", "resourceVersion") == ANY_REVISION:
+            return call.base > 0
+        return read_revision(body) == call.base
     return call.method != "POST" or at(body, "metadata", "name") == at(call.body, "metadata", "name")
 
 

@@ -6,7 +6,7 @@ Some of them must exist, because logged objects refer to them: the node of a pod
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
@@ -36,8 +36,19 @@ from kubeproof.impl.controllers.services import HEADLESS
 LONG_AGO = timestamp(0)
 LIVE_STATES = ("Ready", "Running", "Pending")
 POD_STATES = (*LIVE_STATES, "Terminating", "Succeeded", "Failed")
+TWIN = "unknown-"
+"""The start of the uid of a twin."""
 TWINNED = 8
 """So many known objects of a selection get twins, among them the first and the last."""
+
+
+class UnknownTemplate(Exception):
+    """A sync makes a pod from a revision whose template is not recorded."""
+
+
+class _UnknownData(dict[str, object]):
+    def __missing__(self, _name: str) -> object:
+        raise UnknownTemplate
 
 
 def make_object(key: Key, **metadata: object) -> Object:
@@ -153,7 +164,7 @@ def make_revision(owner: Object, name: str) -> Object:
     """Return an old revision without a template."""
     labels = labels_of(owner["spec"]["template"]) | {REVISION_LABEL: name.rpartition("-")[2]}
     value = make_object(Key(owner["metadata"]["namespace"], name), labels=labels, ownerReferences=[reference_to(owner)])
-    return value | {"data": {}, "revision": 0}
+    return value | {"data": _UnknownData(), "revision": 0}
 
 
 # ---- twins
@@ -166,7 +177,7 @@ def make_twins(resource: Resource, known: Sequence[Object], *, is_raised: bool) 
     """
     for number in range(TWINNED):
         original = known[number * (len(known) - 1) // (TWINNED - 1)]
-        node = f"unknown-{number}"
+        node = f"{TWIN}{number}"
         # The pods of a StatefulSet must have its name and an ordinal.
         name = node if resource == NODES else f"{original['metadata']['name'].rpartition('-')[0]}-{MANY + number}"
         twin = original | {"metadata": original["metadata"] | {"name": name, "uid": node}}
@@ -180,9 +191,16 @@ def make_twins(resource: Resource, known: Sequence[Object], *, is_raised: bool) 
         elif resource == REPLICA_SETS:
             yield _vary_replica_set(twin, is_raised=is_raised)
         elif resource == CONTROLLER_REVISIONS:
-            yield twin | {"data": {}, "revision": twin["revision"] + MANY}
+            yield twin | {"data": _UnknownData(), "revision": twin["revision"] + MANY}
         elif resource != ENDPOINT_SLICES:  # A further slice holds other pods, which their twins represent.
             yield twin
+
+
+def place_twins(pod: Object, nodes: Iterable[Key]) -> Iterator[Object]:
+    """Yield an old, ready twin of a pod on some known nodes. A DaemonSet may fit no others."""
+    for twin, node in zip(make_twins(PODS, [pod], is_raised=True), nodes, strict=False):
+        metadata = twin["metadata"] | {"name": f"on-{node.name}", "creationTimestamp": LONG_AGO}
+        yield twin | {"metadata": metadata, "spec": twin["spec"] | {"nodeName": node.name}}
 
 
 def make_retired(replica_set: Object) -> Object:

@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.explain.store import Digest, Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     POD_STATES,
+    TWIN,
     infer_node,
     infer_ordinals,
     infer_revisions,
@@ -26,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     make_revision,
     make_twins,
     make_unfit_node,
+    place_twins,
     vary_pod,
     vary_stand_in,
 )
@@ -195,11 +197,13 @@ class World(Cache):
             known = [make_revision(self._owner, "unknown")]
         if not known:
             # The twin of an owner needs no dependents of its own.
-            if not str(value).startswith("unknown-"):
+            if not str(value).startswith(TWIN):
                 self.note_lack(lack)
             return members
         if number:
             inferred = [make_unfit_node(key_of(other).name) for other in inferred if resource == NODES]
+        elif resource == PODS and self._owner and self._owner["kind"] == "DaemonSet":
+            inferred += place_twins(known[0], self.store.list_keys(NODES))
         return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
 
     def _list_ever(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:

@@ -14,6 +14,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.opening import describe_work
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.explain import worlds
 from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, SERVICES, STATEFUL_SETS
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
 from tests.recorded import TESTDATA, needs_recordings
@@ -88,6 +89,13 @@ def test_an_unseen_service_and_node_excuse_ports_and_zones_but_not_the_state_of_
     assert list_unexcused(events, event) == []
     endpoint["conditions"]["terminating"] = True
     assert list_unexcused(events, event) == [f"endpoints[{endpoint['targetRef']['name']}].conditions.terminating"]
+
+
+def test_a_failure_on_an_assumed_value_excuses_nothing(monkeypatch):
+    monkeypatch.setattr(worlds, "make_twins", lambda *_, **__: {}["planted"])
+    result = check(record_running(is_scaled=True))
+    assert result.verdict is Verdict.UNKNOWN
+    assert "KeyError" in result.message
 
 
 def test_without_a_decided_write_the_property_is_not_checked():
