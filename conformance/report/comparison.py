@@ -22,12 +22,13 @@ def format_comparison(result: Result) -> list[str]:
     if not isinstance(result.details, ComparisonDetails):
         return lines
     for number, cause in enumerate(result.details.differences):
-        group = indent(_format_group(cause))
+        group = indent(format_differences(cause))
         lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
     return lines
 
 
-def _format_group(cause: DifferenceGroup) -> Iterator[str]:
+def format_differences(cause: DifferenceGroup) -> Iterator[str]:
+    """Yield the lines of one group of differences."""
     first = cause.first
     yield f"{cause.count:,} times: {', '.join(cause.fields)}"
     for step, event in enumerate(first.history or (), 1):

@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.report.fields import get_violations
 from kubeproof.conformance.run.details.campaign import CampaignDetails
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.manifests import ManifestViolation
+from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.details.raft import ComparisonDetails
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import format_property_counts
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s"})
 """Integers in the details of a result that are not amounts."""
@@ -49,6 +50,8 @@ def describe_work(result: Result, *, has_statistics: bool = False) -> str:
     """Return what was checked, in one line."""
     if result.verdict is Verdict.INVALID and not has_statistics:
         return ""
+    if isinstance(result.details, ProofDetails) and result.details.steps is not UNSET:
+        return f"refuted in {format_step_count(result.details.steps)}"
     properties = format_property_counts(result, has_zero=has_statistics)
     parts = *_name_conditions(result), *_list_amounts(result, has_statistics=has_statistics), properties, format_release(result)
     return ", ".join(filter(None, parts))

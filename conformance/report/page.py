@@ -21,6 +21,7 @@ from msgspec import UNSET, structs
 
 from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.apiserver import format_guarantees
+from kubeproof.conformance.report.comparison import format_differences
 from kubeproof.conformance.report.components import tabulate_faults
 from kubeproof.conformance.report.fields import (
     get_evidence,
@@ -48,7 +49,7 @@ from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation
 from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
-from kubeproof.conformance.run.details.raft import InteractionDetails
+from kubeproof.conformance.run.details.raft import ComparisonDetails, InteractionDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
@@ -82,6 +83,8 @@ class Section(NamedTuple):
             if self.result.verdict is Verdict.HOLDS:
                 sentences = [f"The documented bug is found: it violates {self.result.property}. Without it, nothing is found."]
             return [*sentences, f"With the bug: {details.violation}", f"cause: {details.fault}; source: {details.reference}"]
+        if isinstance(details, ProofDetails):
+            return [*sentences, *_select_brief(summarize_proofs([self.result], explain=False))]
         return [summarize_hazards(self.result), *sentences]
 
     @property
@@ -302,7 +305,7 @@ def _index_proofs(proofs: Sequence[Result]) -> Proofs:
 
 
 def _format_text_block(result: Result) -> str:
-    """Return what the page copies from the terminal: a diff, or the table of nodes, needs or failover times."""
+    """Return what the page copies from the terminal: differences, or the table of nodes, needs or failover times."""
     match result.details:
         case TimingDetails():
             return "\n".join(format_failures(result))
@@ -312,6 +315,8 @@ def _format_text_block(result: Result) -> str:
             return "\n".join(format_needs(result))
         case PlacementDetails():
             return "\n".join(format_table(result.details))
+        case ComparisonDetails():
+            return "\n".join(line for group in result.details.differences for line in format_differences(group))
         case InteractionDetails():
             return result.details.diff or ""
     return ""

@@ -389,3 +389,10 @@ def test_the_theorem_needs_its_links_and_its_exceptions_are_not_green(tmp_path: 
     page = write(tmp_path / "page.html", *results).read_text()
     assert (theorem.sentence in page) == (verdict is Verdict.HOLDS)
     assert re.findall(r'"verdict unknown">exception</span> <b>(\w+)', page) == [*EXCEPTIONS]
+
+
+def test_a_comparison_has_its_differences(tmp_path: Path) -> None:
+    first = {"member": 1, "state": {}, "event": {}, "ours": {"term": 1}, "theirs": {"term": 2}}
+    details = {"node": "n", "differences": [{"count": 1, "others": [], "fields": ["term"], "first": first}]}
+    page = write(tmp_path / "page.html", Result("a", "comparison", Verdict.VIOLATED, details=details)).read_text()
+    assert "term: ours 1, theirs 2" in page
