@@ -68,6 +68,8 @@ class Mentions:
                 self._emptied.add((call.resource, call.key.namespace))
             return
         mention = self.objects[call.resource].setdefault(call.key, Mention(call))
+        if call.began < mention.first.began:  # A pod's binding may end before its creation does.
+            mention.first = call
         response = call.response or {"metadata": {}}
         metadata = response["metadata"]
         if mention.first is call and mention.is_created:
