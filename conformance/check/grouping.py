@@ -1,12 +1,13 @@
 """Decides which paths of a command line are checked together.
 
-Each path is usually a trace of its own. But a supplement, such as a snapshot of a cluster, says little alone, and belongs to the
+Each path is usually a trace of its own. But a snapshot of a cluster says little alone, and belongs to the audit
 logs that are given with it.
 """
 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
 
 from kubeproof.conformance.catalogue import load_formats
@@ -15,20 +16,25 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
 
+ARCHIVE = re.compile(r"\.(zip|tgz|tar(\.\w+)?)$")
+START_BYTES = 1 << 16
+
 
 def belong_together(paths: Sequence[str]) -> bool:
-    """Whether some of the paths are supplements, and others are not."""
-    return len(paths) > 1 and {*map(_is_supplement, paths)} == {True, False}
+    """Whether a format takes all paths for parts of one input."""
+    if len(paths) < 2:
+        return False
+    starts = [*map(_read_start, paths)]
+    return any(row.belong_together(starts) for row in load_formats() if isinstance(row, WholeFormat))
 
 
-def _is_supplement(path: str) -> bool:
+def _read_start(path: str) -> bytes | None:
     # `kubectl cluster-info dump --output-directory` always writes one of these files.
     candidates = [path, os.path.join(path, "nodes.json"), os.path.join(path, "nodes.yaml")]
     file = next(filter(os.path.isfile, candidates), None)
-    if file is None:  # A pipe can be read only once.
-        return False
+    if file is None or ARCHIVE.search(file):  # A pipe can be read only once, and an archive would be unpacked twice.
+        return None
     try:
-        start = next(read_chunks(file, Limits()), b"")
+        return next(read_chunks(file, Limits()), b"")[:START_BYTES]
     except InvalidInput:
-        return False
-    return any(row.is_supplement(start) for row in load_formats() if isinstance(row, WholeFormat))
+        return b""

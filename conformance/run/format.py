@@ -165,8 +165,8 @@ class WholeFormat(NamedTuple):
     """Whether a block makes this format the fallback, which gets the file if no other format is recognised soon."""
     takes_invariants: bool = False
     """Whether its functions also take `invariants`, `cache_lag_s`, `scheduler_profiles`, `custom_controllers` and `jobs`."""
-    is_supplement: Callable[[bytes], bool] = lambda _: False
-    """Whether the first bytes of a file are those of one that is merged with the other paths, even without --merge."""
+    belong_together: Callable[[Sequence[bytes | None]], bool] = lambda _: False
+    """Whether paths with these first bytes are merged even without --merge. None stands for a folder, an archive or a pipe."""
     merges_folders: bool = False
     """Whether `merge` also takes folders and archives, each as a Recording without blocks."""
 

@@ -7,7 +7,7 @@ imported only inside the functions that need them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import chain
@@ -90,6 +90,15 @@ def _has_logs(recording: Recording, limits: Limits) -> bool:
     return any(map(_accepts, align_to_lines(chain((start,), chunks), path, limits)))
 
 
+def _belong_together(starts: Sequence[bytes | None]) -> bool:
+    """Whether there are snapshots, an input that may have an audit log, and nothing of another system."""
+    others = [start for start in starts if start is None or not is_snapshot(start)]
+    if len(others) == len(starts):
+        return False
+    unaudited = [start for start in others if start is not None and b"auditID" not in start and not _is_export(start)]
+    return len(unaudited) < len(others) and all(_recognises(start.partition(b"\n")[0]) or _accepts(start) for start in unaudited)
+
+
 def _is_run(line: bytes) -> bool:
     from kubeproof.conformance.systems.kubernetes.logs.readers.runs import is_header
 
@@ -110,7 +119,7 @@ FORMATS = (
         accepts=_accepts,
         merges_folders=True,
         takes_invariants=True,
-        is_supplement=is_snapshot,
+        belong_together=_belong_together,
     ),
     FolderFormat(NAME, _recognises_folder, _check_folder, CONTAINS, takes_invariants=True, takes_damage=True),
 )

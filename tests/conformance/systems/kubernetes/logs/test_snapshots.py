@@ -17,10 +17,13 @@ from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.grouping import belong_together
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mentions
 from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, PODS, SERVICES, create, delete_by_name, get
+from kubeproof.impl.client.view import Key
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 
@@ -215,4 +218,20 @@ def test_a_snapshot_joins_its_log_however_both_are_given(tmp_path, cluster):
         assert details.unexplained_writes == details.skipped_files == []
     assert kubeproof.check(dump, log).verdict == "holds"
     assert "expected an audit log" in kubeproof.check(dump).message
-    assert not belong_together([log, log])
+
+
+@pytest.mark.parametrize("names", ["audit audit", "dump dump", "watch dump", "other dump", "audit other dump"])
+def test_other_paths_stay_apart(tmp_path, cluster, names):
+    write_log(tmp_path / "audit", cluster.events)
+    (tmp_path / "dump").write_text(as_json(cluster.during))
+    (tmp_path / "watch").write_text(as_recorded(cluster.during))
+    (tmp_path / "other").write_text('{"kubeproof":"run","system":"raft"}\n')
+    assert not belong_together([str(tmp_path / name) for name in names.split()])
+    assert belong_together([str(tmp_path / name) for name in ("audit", "watch", "dump")])
+
+
+def test_a_new_pod_is_not_expected_in_a_snapshot_if_its_binding_ends_first():
+    binding = Call(1, "", "POST", PODS, Key("n", "new"), "binding", None, 201, None, 2, 3)
+    creation = Call(2, "", "POST", PODS, Key("n", "new"), "", None, 201, {"metadata": {"resourceVersion": "9"}}, 1, 4)
+    mentions = Mentions([binding, creation])
+    assert (mentions.list_existing(PODS, 8), mentions.list_existing(PODS, 9)) == (set(), {creation.key})
