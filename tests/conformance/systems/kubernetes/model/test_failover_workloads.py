@@ -5,7 +5,6 @@ from __future__ import annotations
 import io
 import json
 import re
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -126,13 +125,16 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
     assert few < many
 
 
+LOSES_STATES = pytest.mark.xfail(strict=True, reason="a known limit of the shortcuts: see docs/reference/failover.md")
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
         {"workload": "replicaset", "fault": "node", "deletions": 1},
         {"workload": "job", "fault": "restore", "deletions": 1},
-        pytest.param({"workload": "job", "fault": "node", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "fault": "node", "deletions": 1}, marks=[pytest.mark.slow, LOSES_STATES]),
         pytest.param({"workload": "job", "fault": "node", "replicas": 2, "delays": 0}, marks=pytest.mark.slow),
         pytest.param({"workload": "job", "fault": "restore", "replicas": 2, "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "deployment", "fault": "node"}, marks=pytest.mark.slow),
@@ -156,8 +158,6 @@ def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: 
         states = {step.state for _, _, _, step in steps}
         final = states - {state for _, state, event, _ in steps if event.costs is None}
         calm = [each for each in states if not each.delays and not any(map(is_ending, each.items))]
-        # A terminating pod that is removed at once cannot succeed first. Only a hazard reads that count.
-        calm = [replace(each, past=each.past._replace(successes=0)) for each in calm]
         seen = [{(*sorted(item.shape for item in each.items), each.past) for each in some} for some in (final, calm)]
         assert all(seen)
         return found.witnessed.keys(), found.applies, {*seen[0]}, {*seen[1]}, len(states)
