@@ -104,8 +104,8 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     match type_:
         case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
             raise reject_key(keys, explain_unknown_value(value, names))
-        case inspect.IntType(ge=int(least)) | inspect.FloatType(ge=int(least)) if not value >= least:
-            raise reject_key(keys, f"expected at least {least}, got {value}")
+        case inspect.IntType() | inspect.FloatType() if type_.ge is not None and not value >= type_.ge:
+            raise reject_key(keys, f"expected at least {type_.ge}, got {value}")
         case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
             if not re.search(pattern, value):
                 raise reject_key(keys, f"expected {description}, got {_format_value(value)}")

@@ -183,8 +183,9 @@ def test_interaction(output, verdict):
 
 @pytest.mark.long
 def test_hazards_are_named_and_one_can_be_forbidden():
-    assert "more_pods" in kubeproof.explore("failover").hazards
-    assert kubeproof.explore("failover", forbid="more_pods").property == "more_pods"
+    settings = {"workload": "statefulset-claims", "fault": "pause", "when_scaled": "Delete"}
+    assert "deleted_claim" in kubeproof.explore("failover", **settings).hazards
+    assert kubeproof.explore("failover", forbid="deleted_claim", **settings).property == "deleted_claim"
 
 
 @pytest.mark.long
