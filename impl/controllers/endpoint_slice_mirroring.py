@@ -5,7 +5,7 @@ See kubernetes, pkg/controller/endpointslicemirroring.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from ipaddress import ip_address
 
 from kubeproof.impl.apiserver.addresses import normalize
@@ -37,6 +37,9 @@ COPIED = ("labels", "annotations", "ownerReferences")
 MOST = 1000
 """Endpoints of one subset that are copied."""
 
+Misname = Callable[[Object], str]
+"""Returns the name of the old slice under which a new one is created by mistake, or "". The order of a map decides that."""
+
 
 def _mirrored(_view: View, change: Change) -> Iterable[Key]:
     """The service of a slice that this controller has written."""
@@ -44,7 +47,7 @@ def _mirrored(_view: View, change: Change) -> Iterable[Key]:
     return (Key(key_of(change.value).namespace, labels[SERVICE_NAME]),) if labels.get(MANAGED_BY) == NAME else ()
 
 
-def reconcile(view: View, _memory: None, key: Key, _now: float, pick: Pick = first) -> Work:
+def reconcile(view: View, _memory: None, key: Key, _now: float, pick: Pick = first, misname: Misname = lambda _new: "") -> Work:
     """Bring the copies of Endpoints up to date, or delete them if there is nothing to copy any more."""
     endpoints, service = view.get(ENDPOINTS, key), view.get(SERVICES, key)
     slices = view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))
@@ -52,7 +55,7 @@ def reconcile(view: View, _memory: None, key: Key, _now: float, pick: Pick = fir
     if endpoints is None or service is None or service["spec"].get("selector") or _is_skipped(endpoints):
         yield from written(Plan([], [], own), key.namespace)
         return
-    plan = _plan(view.release, endpoints, own, pick)
+    plan = _recycle_wrongly(_plan(view.release, endpoints, own, pick), misname)
     yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace, pick)
 
 
@@ -76,6 +79,23 @@ def _plan(release: Release, endpoints: Object, old: list[Object], pick: Pick) ->
         if has_own_label or _summarize(present) != _summarize(new):
             metadata = {name: new["metadata"][name] for name in COPIED}
             plan.changed.append(new | {"metadata": metadata | key_of(present)._asdict()})
+    return plan
+
+
+def _recycle_wrongly(plan: Plan, misname: Misname) -> Plan:
+    """Return a plan that fails at the creation of a slice with an old name, if `misname` chooses one.
+
+    A new slice that replaces an old one should leave the list of creations. Kubernetes removes it by its name, which is still
+    empty, so one of the other family may leave instead (recycleSlices). The retry has another order.
+    """
+    if len({new["addressType"] for new in plan.new}) == 1:
+        return plan
+    reusable = {(old["addressType"], old["metadata"]["name"]) for old in plan.surplus}
+    for new in plan.new:
+        name = misname(new)
+        if (new["addressType"], name) in reusable:
+            others = [other for other in plan.new if other is not new]
+            return Plan([new | {"metadata": new["metadata"] | {"name": name}}, *others], [], [])
     return plan
 
 

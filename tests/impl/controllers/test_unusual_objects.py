@@ -1,9 +1,14 @@
 """Objects that are legal but rare, with what the real controllers do for them (benchmarks/real_logs)."""
 
-from kubeproof.impl.client.requests import SERVICES
+from functools import partial
+
+import pytest
+
+from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
+from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
 from kubeproof.impl.controllers.stateful_set import stateful_set
@@ -60,3 +65,18 @@ def test_the_last_aggregated_rule_is_removed_by_omission():
     bench.settle()
     assert [body.get("rules") for body in bench.bodies("PATCH", "/all")] == [[rule], None]
     assert not bench.send("GET", CLUSTER_ROLES.path("", "all")).get("rules")
+
+
+@pytest.mark.parametrize(("other", "is_created"), [("2001:db8::1", True), ("192.0.2.2", False)])
+def test_only_with_two_families_may_a_recycled_slice_be_created_again(other, is_created):
+    name = ""
+    bench = Bench(ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(reconcile, misname=lambda _: name)))
+    web = {"metadata": {"name": "web"}}
+    subset = {"addresses": [{"ip": "192.0.2.1"}, {"ip": other}], "ports": [{"port": 80}]}
+    bench.send("POST", SERVICES.path("default"), web | {"spec": {"clusterIP": "None"}})
+    bench.send("POST", ENDPOINTS.path("default"), web | {"subsets": [subset]})
+    bench.settle()
+    name = bench.send("GET", ENDPOINT_SLICES.path("default"))["items"][-1]["metadata"]["name"]
+    bench.send("PUT", ENDPOINTS.path("default", "web"), web | {"subsets": [subset | {"ports": [{"port": 81}]}]})
+    bench.settle()
+    assert (bench.bodies("POST")[-1]["metadata"].get("name") == name) == is_created

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import takewhile
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
@@ -33,20 +34,24 @@ def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequen
     return sorted(pods, key=lambda pod: ranks.get(pod["metadata"]["name"], len(ranks)))[:count]
 
 
+def _is_write_of(value: Object, body: Object) -> bool:
+    """Whether a logged body is that of a slice. A new one has no name yet, so its family and ports tell."""
+    if name := value["metadata"].get("name"):
+        return bool(name == at(body, "metadata", "name"))
+    return value["addressType"] == at(body, "addressType") and ports_key(value["ports"]) == ports_key(body.get("ports"))
+
+
 def _pick_updated(attempt: Attempt, slices: Sequence[Object], count: int) -> Sequence[Object]:
-    """Order slices as they are updated, then as they are created. A new one has no name yet, so its ports tell its write."""
+    """Order slices as they are updated, then as they are created."""
     calls = [call for call in attempt.calls if call.resource == ENDPOINT_SLICES]
+    failure = next((index for index, call in enumerate(calls) if not call.is_accepted), len(calls))
+    del calls[failure + 1 :]  # The retry has another order.
     # Fewer than all are picked to replace old slices. One that is created is not among them, even if its failure ends the sync.
     turns = {"PUT": 0, "POST": 3 if count < len(slices) else 1}
     unwritten = 2, 0
 
-    def is_write_of(value: Object, body: Object) -> bool:
-        if name := value["metadata"].get("name"):
-            return bool(name == at(body, "metadata", "name"))
-        return value["addressType"] == at(body, "addressType") and ports_key(value["ports"]) == ports_key(body.get("ports"))
-
     def rank(value: Object) -> tuple[int, int]:
-        writes = (index for index, call in enumerate(calls) if call.method in turns and is_write_of(value, call.body))
+        writes = (index for index, call in enumerate(calls) if call.method in turns and _is_write_of(value, call.body))
         return min(((turns[calls[index].method], index) for index in writes), default=unwritten)
 
     return sorted(slices, key=rank)[:count]
@@ -69,10 +74,18 @@ def _start_slices(attempt: Attempt) -> Steps:
     return attempt.reconcile(controller)
 
 
+def _read_wrong_name(attempt: Attempt, new: Object) -> str:
+    """Return the name with which the creation of a slice has failed, if that is the first failure of the sync."""
+    creations = takewhile(lambda call: call.method == "POST", attempt.calls)
+    failed = next((call.body for call in creations if not call.is_accepted), None)
+    if failed and _is_write_of(new, failed):
+        return at(failed, "metadata", "name") or ""
+    return ""
+
+
 def _start_mirroring(attempt: Attempt) -> Steps:
-    return attempt.reconcile(
-        ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(reconcile, pick=partial(_pick_updated, attempt)))
-    )
+    steered = partial(reconcile, pick=partial(_pick_updated, attempt), misname=partial(_read_wrong_name, attempt))
+    return attempt.reconcile(ENDPOINT_SLICE_MIRRORING._replace(reconcile=steered))
 
 
 def _find_service_keys(call: Call, store: Store) -> Iterator[Key]:
