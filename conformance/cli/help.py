@@ -54,8 +54,9 @@ def help_(context: click.Context, /, words: tuple[str, ...], as_json: bool) -> i
     root = context.find_root()
     assert isinstance(root.command, click.Group)
     topic = ".".join(words)
-    entries = find_entries(topic)
-    if (not words or words[0] in root.command.commands) and not (as_json and entries):
+    is_command = not words or words[0] in root.command.commands
+    entries = [] if is_command and len(words) != 1 else find_entries(topic)
+    if is_command and not (as_json and entries):
         root.command.main([*words, "--help"], root.info_name, standalone_mode=False)
         if entries:  # `failover` is also a scenario, and `replay` a property.
             click.echo()
