@@ -64,10 +64,18 @@ MODULES = {"spec": "prove", "report": "show", "export": "show"}
 def main() -> None:
     """Entry point. Exit codes: 0 holds, 1 violated, 2 unknown, 3 invalid, 4 internal error."""
     register_shells()
-    if "_KUBEPROOF_COMPLETE" in os.environ or not {"help", "--help", "-h"}.isdisjoint(sys.argv):
+    if _is_only_describing(sys.argv[1:]):
+        gc.disable()
         atexit.register(gc.freeze)  # Otherwise Python takes all modules apart before it exits.
     with escape_standard_streams(trusted=COLOURED.values()):
         sys.exit(_run())
+
+
+def _is_only_describing(words: list[str]) -> bool:
+    """Return whether the process only prints help or completions, and so makes no garbage worth collecting."""
+    if "_KUBEPROOF_COMPLETE" in os.environ or words[:1] == ["help"]:
+        return True
+    return "--" not in words and ("--help" in words or "-h" in words)
 
 
 def _run() -> int | None:
