@@ -26,12 +26,12 @@ from kubeproof.conformance.explore.budgets import BudgetTable
 from kubeproof.conformance.explore.compiled.rows import note_first
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Fingerprints, Ints, Numbers
 from kubeproof.conformance.explore.frontier import PIECE, Chunks, Frontier, Store
-from kubeproof.conformance.explore.judge import DEADLOCK, Broken, InvariantChecker
+from kubeproof.conformance.explore.judge import Broken, InvariantChecker
 from kubeproof.conformance.explore.learner import Learner
 from kubeproof.conformance.explore.local_steps import LocalSteps
 from kubeproof.conformance.explore.saving import Saved
 from kubeproof.conformance.explore.seen import VisitedStates
-from kubeproof.conformance.explore.system import Model, Transition
+from kubeproof.conformance.explore.system import DEADLOCK, Model, Transition
 from kubeproof.conformance.explore.worker import FOUND_MAX, Report, Task, Worker
 from kubeproof.conformance.run.limits import LimitReached, Limits
 

@@ -131,7 +131,7 @@ def _tabulate_states(history: History) -> list[SpecificationState]:
     """Return the states of a run of a specification. Tuples that are false throughout are omitted."""
     values = [event.state or {} for event in history.events]
     names = [name for name in values[0] if any(state.get(name) is not False for state in values)]
-    states = []
+    states: list[SpecificationState] = []
     for event, state in zip(history.events, values, strict=True):
         arguments = ", ".join(f"{name}={value}" for name, value in (event.args or {}).items() if name != SENTENCE)
         step = f"{event.action}({arguments})" if states else ""
