@@ -20,6 +20,7 @@ from itertools import chain
 from typing import Any
 
 import click
+from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.cli.command import point_to_manual
 from kubeproof.conformance.cli.completion import register_shells
@@ -49,14 +50,41 @@ WRITE_FAILURES = (
 )
 """These errors come from the machine, such as a full disk, and are no bugs."""
 GROUPS = {
-    "Your system": (
-        *("init", "verify", "failover", "manifests", "operator", "conform", "check", "report", "record", "schedule"),
-        *("failover-time", "replay", "show", "doctor", "help"),
-    ),
-    "The reference": ("explore", "simulate", "prove", "bugs", "serve", "envtest"),
-    "Advanced": ("spec", "export", "recorder", "compare", "adapters", "interaction"),
+    "Your system": {
+        "init": "Set up kubeproof in your repository.",
+        "verify": "Check a repository, or what ships with kubeproof.",
+        "failover": "What each failure does to your control plane, and for how long.",
+        "manifests": "Explore what rollouts, drains and failures can do to your workloads.",
+        "operator": "Test an unmodified operator with each crash, stale cache and change of leader.",
+        "conform": "Test a real API server, controller manager, scheduler or store.",
+        "check": "Check traces and logs against the specification.",
+        "report": "Check traces and logs, and write an HTML report.",
+        "record": "Record a real system.",
+        "schedule": "Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.",
+        "failover-time": "Time without a leader after each kind of failure, for the timing of your control plane.",
+        "replay": "Reproduce a recorded Run, and compare it.",
+        "show": "Print a Run, an event a line.",
+        "doctor": "List optional parts of kubeproof, and how to get them.",
+        "help": "Explain a command, or any id in a result.",
+    },
+    "The reference": {
+        "explore": "Visit every state of a small system.",
+        "simulate": "Simulate a cluster, and check its run.",
+        "prove": "Prove the specifications, whatever the cluster's size.",
+        "bugs": "Check that each documented bug is found.",
+        "serve": "Serve a small cluster over HTTPS, for kubectl and other clients.",
+        "envtest": "Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.",
+    },
+    "Advanced": {
+        "spec": "Print a specification in readable form.",
+        "export": "Write a Run in the format of another viewer.",
+        "recorder": "Copy the recorder of a Raft library into your project.",
+        "compare": "Compare a Raft implementation with the reference.",
+        "adapters": "Install third-party implementations of Raft.",
+        "interaction": "Run etcd-io/raft's datadriven files on the reference.",
+    },
 }
-"""The commands, as `--help` lists them."""
+"""The commands with the first sentences of their help, so that listing them imports none."""
 MODULES = {"spec": "prove", "report": "show", "export": "show"}
 """The other commands have a module of their own name."""
 
@@ -137,9 +165,14 @@ class _Commands(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         widest = max(map(len, self.commands))
-        for title, names in GROUPS.items():
+        for title, summaries in GROUPS.items():
             with formatter.section(title):
-                formatter.write_dl([(f"{name:{widest}}", self.commands[name].get_short_help_str(sys.maxsize)) for name in names])
+                formatter.write_dl([(f"{name:{widest}}", summary) for name, summary in summaries.items()])
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
+        commands = chain(*[summaries.items() for summaries in GROUPS.values()])
+        items = [CompletionItem(name, help=summary) for name, summary in commands if name.startswith(incomplete)]
+        return items + click.Command.shell_complete(self, ctx, incomplete)
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
         if args[0] not in self.commands and (close := difflib.get_close_matches(args[0], self.commands, 1)):

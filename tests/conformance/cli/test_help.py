@@ -16,7 +16,7 @@ from kubeproof.conformance.catalogue import FORMAT_NAMES, MAPS, load_formats, lo
 from kubeproof.conformance.cli import manual, record
 from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.help import find_entries
-from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.record.etcd.record import FAULTS as RECORDED_FAULTS
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
@@ -126,6 +126,11 @@ def test_the_names_in_help_texts_are_those_of_the_engines():
     assert tuple(RECORDED_FAULTS) == record.FAULTS
 
 
+def test_the_list_of_commands_has_their_first_sentences():
+    for summaries in GROUPS.values():
+        assert summaries == {name: cli.commands[name].get_short_help_str(sys.maxsize) for name in summaries}
+
+
 def complete(shell, line):
     register_shells()
     *words, incomplete = line.split(" ")
@@ -137,6 +142,7 @@ def complete(shell, line):
 @pytest.mark.parametrize(
     ("line", "expected"),
     [
+        ("exp", ["explore", "export"]),
         ("manifests ap", ["file"]),
         ("explore two-", ["two-phase-commit", "two-nodes.yaml"]),
         ("explore failover --set fau", ["faults=", "fault="]),
