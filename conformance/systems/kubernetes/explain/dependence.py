@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.explain.syncs import Sync, list_co
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import UnknownTemplate
 from kubeproof.conformance.systems.kubernetes.explain.worlds import COUNTED, START_S, Unknown, Variation, World, list_variations
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at
-from kubeproof.impl.client.requests import ENDPOINT_SLICES, PODS
+from kubeproof.impl.client.requests import DEPLOYMENTS, ENDPOINT_SLICES, PODS
 from kubeproof.impl.client.view import Key, by_label
 from kubeproof.impl.controllers.slices import SERVICE_NAME
 
@@ -54,7 +54,8 @@ class _Outcome(NamedTuple):
     misses: list[Miss]
     unknowns: frozenset[Unknown]
     has_lack: bool
-    is_stale: bool = False
+    is_of_latest: bool = False
+    """Whether it has counted the latest versions of the known objects, and no others."""
 
     @property
     def is_equal(self) -> bool:
@@ -93,7 +94,8 @@ class _Probe(Search):
             Miss(request, (*compare_write(self._call, decode_body(request), world.store, self._subject.ignored),))
             for request in {request.body: request for request in requests}.values()
         ]
-        return _Outcome(sorted(misses, key=lambda miss: miss.distance), frozenset(world.unknowns), bool(world.lack), is_stale)
+        is_of_latest = not is_stale and not world.has_inferred_pods
+        return _Outcome(sorted(misses, key=lambda miss: miss.distance), frozenset(world.unknowns), bool(world.lack), is_of_latest)
 
 
 class Dependence:
@@ -156,6 +158,8 @@ class Dependence:
             outcome = probe.repeat(variation)
             if outcome.has_lack or outcome.is_equal:
                 return None
+            if variation.unknown is Unknown.COUNTED_MEMBERS and self._has_counted_nothing(call, outcome):
+                return None
             if outcome.misses and not first.request:
                 first = outcome.misses[0]
                 remaining = first.differences
@@ -171,6 +175,13 @@ class Dependence:
             if first.request and not remaining:
                 return None
         return first._replace(differences=remaining)
+
+    def _has_counted_nothing(self, call: Call, outcome: _Outcome) -> bool:
+        """Whether a sync has only repeated the stored counts, as a Deployment does when it first records a new revision."""
+        if call.resource != DEPLOYMENTS or not outcome.misses:
+            return False
+        stored = compare_stored(call, self._store)
+        return stored is None or _select_counts(outcome.misses[0].differences) == _select_counts(stored)
 
     def _remains(self, call: Call, difference: Difference, first: Sequence[Difference], other: Sequence[Difference]) -> bool:
         """Whether one of the differences in a first world is unaffected by the change to another world."""
@@ -208,8 +219,10 @@ class Dependence:
         if any(fields & self._find_differing(other) for other in statuses if self._calls[other] not in self._explained):
             return False
         # On an older cache, a deleted pod could stand for an unseen one.
-        outcomes = (self._list_likeliest(other)[-1] for other in statuses)
-        witnesses = (outcome for outcome in outcomes if outcome.is_equal and not outcome.is_stale)
+        outcomes = (
+            self._list_likeliest(other)[-1] for other in statuses if _select_counts(compare_stored(self._calls[other], store))
+        )
+        witnesses = (outcome for outcome in outcomes if outcome.is_equal and outcome.is_of_latest)
         return len([*islice(witnesses, WITNESSES)]) == WITNESSES
 
     def _find_differing(self, position: int) -> set[tuple[str, ...]]:
@@ -255,6 +268,12 @@ def may_share_sync(earlier: Call, call: Call, store: Store) -> bool:
 
 def _is_status(call: Call) -> bool:
     return call.subresource == "status" and call.is_accepted
+
+
+def _select_counts(differences: Sequence[Difference] | None) -> dict[tuple[str, ...], object]:
+    """Return the reference's side of the differences outside of metadata, conditions and the observed generation."""
+    others = {"metadata", "conditions", "observedGeneration"}
+    return {path: reference or 0 for path, _, reference in differences or () if others.isdisjoint(path)}
 
 
 def _find_items(differences: Sequence[Difference], path: tuple[str, ...]) -> set[str]:

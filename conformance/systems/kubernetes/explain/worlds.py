@@ -44,6 +44,7 @@ from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     DAEMON_SETS,
     ENDPOINT_SLICES,
+    ENDPOINTS,
     NODES,
     PERSISTENT_VOLUME_CLAIMS,
     PODS,
@@ -54,7 +55,9 @@ from kubeproof.impl.client.requests import (
     Resource,
 )
 from kubeproof.impl.client.view import Index, Key, by_controller, key_of
+from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.daemon_pods import target_of
+from kubeproof.impl.controllers.revisions import data_of
 from kubeproof.impl.release import KNOWN, SUPPORTED
 
 COUNTED = (PODS, NODES, REPLICA_SETS)
@@ -119,6 +122,7 @@ class World(Cache):
         super().reset(omitted, pending, horizon)
         self.lack = ""
         self.unknowns: set[Unknown] = set()
+        self.has_inferred_pods = False
         self._owner: Object | None = None
         if self._call.release is None:
             self.release = KNOWN[self._choose_value(Unknown.RELEASE) or 0]
@@ -190,6 +194,7 @@ class World(Cache):
         inferred = [
             other for other in self._infer_members(resource, index, value) if self._is_unmentioned(resource, key_of(other))
         ]
+        self.has_inferred_pods |= resource == PODS and bool(inferred)
         if number is None:
             return members + inferred
         known = members + inferred + self._list_ever(resource, index, value)
@@ -200,7 +205,11 @@ class World(Cache):
             if not str(value).startswith(TWIN):
                 self.note_lack(lack)
             return members
-        if number:
+        if number and resource == CONTROLLER_REVISIONS and self._owner:
+            data = data_of(self._owner)
+            is_cached = any(revision["data"] == data for revision in members)
+            inferred = [] if is_cached else [make_revision(self._owner, "unknown") | {"data": data}]
+        elif number:
             inferred = [make_unfit_node(key_of(other).name) for other in inferred if resource == NODES]
         elif resource == PODS and self._owner and self._owner["kind"] == "DaemonSet":
             inferred += place_twins(known[0], self.store.list_keys(NODES))
@@ -244,6 +253,9 @@ class World(Cache):
         is_written = (resource, key) == (self._call.resource, self._call.key)
         if is_written and resource == PODS and version.lack and self._call.method == "PATCH":
             self.note_lack(version.lack)
+        if is_written and resource in (ENDPOINTS, ENDPOINT_SLICES) and version.lack and value:
+            # The update shows that something was outdated, although the guess may lack just that.
+            value = value | {"metadata": value["metadata"] | {"labels": labels_of(value) | {"outdated": ""}}}
         if not fields or (resource == NODES and self._is_unmentioned(resource, key)):
             return value
         if resource == PODS and value and not is_written:

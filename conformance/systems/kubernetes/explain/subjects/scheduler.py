@@ -268,7 +268,7 @@ def _start_decided(attempt: Attempt) -> Steps:
         node = at(call.body, "target", "name") or ""
         yield from DefaultBinder().bind(pod, node if _may_fit(attempt, pod, node) else "")
     elif _find_condition(call.body, "DisruptionTarget"):
-        yield from _send(Eviction(pod, pod.node_name, (pod,)), attempt)
+        yield from _send(Eviction(pod, pod.node_name, (pod,), release=attempt.view.release), attempt)
     else:
         condition = _find_condition(value, "PodScheduled") | _find_condition(call.body, "PodScheduled")
         reason = "SchedulerError" if condition.get("reason") == "SchedulerError" else "Unschedulable"
