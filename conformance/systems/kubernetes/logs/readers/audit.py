@@ -147,6 +147,8 @@ class AuditReader:
         verb = event.verb
         if reference is None or status is None or verb not in VERBS or reference.resource == EVENTS:
             return ()
+        if not reference.api_group and event.uri.startswith("/apis/"):  # An absent group need not be the core one.
+            reference = msgspec.structs.replace(reference, api_group=event.uri.split("/")[2])
         if event.stage != "ResponseComplete" or reference.api_group in NOT_STORED:
             return ()
         if event.request_received_timestamp is None or event.stage_timestamp is None:

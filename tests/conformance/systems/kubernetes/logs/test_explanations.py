@@ -304,3 +304,11 @@ def test_the_real_controllers_are_explained(name):
 def test_a_rollout_within_stricter_limits_is_unexplained(check):
     events = json.loads(record_text(1, 20).replace('"maxSurge": "25%"', '"maxSurge": "100%"'))
     assert list_statuses(check(events)) == {"unexplained"}
+
+
+@pytest.mark.long
+def test_an_absent_api_group_is_read_from_the_path(check):
+    events = record()
+    for event in events:
+        event["objectRef"].pop("apiGroup", None)
+    assert check(events).details.writes == check(record()).details.writes
