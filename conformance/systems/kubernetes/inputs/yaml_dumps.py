@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sized
 from functools import cache, lru_cache
 from itertools import repeat
 from typing import Any
@@ -89,7 +89,7 @@ def _compile_separator(indent: int) -> re.Pattern[str]:
     return re.compile(f"\n{' ' * indent}(?![ \n]|[-:] |$)")
 
 
-def _parse_generally(text: str, indent: int, type_: type) -> Any:
+def _parse_generally(text: str, indent: int, type_: type[Sized]) -> Any:
     """Return a mapping with one entry, or a sequence with one item."""
     documents = [*map(json.loads, convert_documents(f"{' ' * indent}{text}\n".encode()))]
     if len(documents) != 1 or type(documents[0]) is not type_ or len(documents[0]) != 1:
