@@ -230,17 +230,18 @@ def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     return True
 
 
-def _list_host_ports(pod: Object) -> list[tuple[str, str]]:
-    containers = [*items(pod, "spec", "containers"), *filter(is_sidecar, items(pod, "spec", "initContainers"))]
+def _list_host_ports(pod: Object, *, with_sidecars: bool = True) -> list[tuple[str, str]]:
+    containers = [*items(pod, "spec", "containers")]
+    if with_sidecars:
+        containers += filter(is_sidecar, items(pod, "spec", "initContainers"))
     ports = [port for container in containers for port in items(container, "ports") if port.get("hostPort")]
     return [(f"{port['hostPort']}/{port.get('protocol', 'TCP')}", port.get("hostIP") or EVERY_ADDRESS) for port in ports]
 
 
-def find_shared_ports(pod: Object, other: Object) -> list[str]:
+def find_shared_ports(pod: Object, other: Object, *, with_sidecars: bool = True) -> list[str]:
     """Return the ports, with their protocols, that two pods want on the same address of their node."""
-    pairs = [
-        (port, {ours, theirs}) for port, ours in _list_host_ports(pod) for same, theirs in _list_host_ports(other) if port == same
-    ]
+    list_ports = partial(_list_host_ports, with_sidecars=with_sidecars)
+    pairs = [(port, {ours, theirs}) for port, ours in list_ports(pod) for same, theirs in list_ports(other) if port == same]
     return [port for port, addresses in pairs if len(addresses) == 1 or EVERY_ADDRESS in addresses]
 
 
@@ -250,7 +251,8 @@ def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Che
     if not _list_host_ports(pod):
         return None
     for other in cache.find_neighbours(pod, node):
-        if ports := find_shared_ports(pod, other):
+        # Older schedulers overlook the host ports of sidecars.
+        if ports := find_shared_ports(pod, other, with_sidecars=_is_scheduler_since(node, (1, 34))):
             return Mismatch(f"a node with the host port {ports[0]} free", f"{name(node)}, where {name(other)} has it")
     return True
 
@@ -408,16 +410,22 @@ def _list_targets(pod: Object) -> list[Object]:
     return [volume["iscsi"] for volume in items(pod, "spec", "volumes") if "iscsi" in volume]
 
 
-def _reaches(node: Object, volume: Object) -> bool:
+def _reaches(pod: Object, node: Object, volume: Object, objects: Objects) -> bool:
     """Whether a node is in the topology of a volume. A label of a volume may have several zones."""
     zones = labels(volume).get(ZONE)
     zone = labels(node).get(ZONE)
-    return (not zones or not zone or zone in zones.split("__")) and matches_node_terms(
-        node, at(volume, "spec", "nodeAffinity", "required")
-    )
+    if not matches_node_terms(node, at(volume, "spec", "nodeAffinity", "required")):
+        return False
+    if not zones or not zone or zone in zones.split("__"):
+        return True
+    # When the scheduler itself chooses a volume, it reads only the affinity: VolumeZone skips a claim that is not yet bound.
+    class_name = at(volume, "spec", "storageClassName")
+    if not node_of(pod) or not class_name:
+        return False
+    return bool(at(objects.get("storageclasses", class_name, ""), "volumeBindingMode") == "WaitForFirstConsumer")
 
 
-@_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, is_mutual=True, monotone="pods")
+@_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, "storageclasses", is_mutual=True, monotone="pods")
 def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """A pod's claims are bound to volumes that its node reaches, and no other pod has one that is for one pod.
     Otherwise the pod never starts."""
@@ -434,7 +442,7 @@ def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Chec
         if not get_bound_volume(claim):
             return Mismatch("a bound claim", at(claim, "status", "phase"), claim)
         volume = cache.objects.get(VOLUMES, get_bound_volume(claim), "")
-        if not volume or not _reaches(node, volume):
+        if not volume or not _reaches(pod, node, volume, cache.objects):
             return Mismatch(f"a node that reaches the volume {get_bound_volume(claim)}", name(node))
         if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
             for other in _select_placed(cache.pods.list_naming("pods", claim), pod):
@@ -450,7 +458,7 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
     if not any("csi" in volume["spec"] for volume in own):
         return None
     others = _find_volumes(cache.find_neighbours(pod, node), cache.objects)
-    if _are_attachments_counted(node):
+    if _is_scheduler_since(node, (1, 32)):  # Older ones do not read VolumeAttachments.
         attached = [
             at(attachment, "spec", "source", "persistentVolumeName")
             for attachment in cache.objects.list_on_node(ATTACHMENTS, name(node))
@@ -465,10 +473,10 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
     return True
 
 
-def _are_attachments_counted(node: Object) -> bool:
-    """Whether the scheduler reads VolumeAttachments, as it does since 1.32. It is assumed to be as old as the kubelet."""
+def _is_scheduler_since(node: Object, release: tuple[int, int]) -> bool:
+    """Whether the scheduler is of a release or a later one. It is assumed to be as old as a node's kubelet."""
     version = re.match(r"v?(\d+)\.(\d+)", at(node, "status", "nodeInfo", "kubeletVersion") or "")
-    return version is None or (int(version[1]), int(version[2])) >= (1, 32)
+    return version is None or (int(version[1]), int(version[2])) >= release
 
 
 def _collect_volume_handles(volumes: Iterable[Object], driver: Object) -> set[str]:
