@@ -10,6 +10,7 @@ from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
+from itertools import pairwise, takewhile
 from math import inf
 from operator import attrgetter
 from typing import NamedTuple
@@ -90,6 +91,8 @@ class Store:
         """The times and namespaces of the versions that prove that requests are missing."""
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {}
         self._logged = {*before.resources}
+        self._unknown_owners: dict[str, float] = {}
+        """By namespace, until when an object's guessed labels or owners are those from after a patch."""
         self._unknown_changes: dict[str, list[float]] = defaultdict(list)
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
@@ -147,6 +150,9 @@ class Store:
         is_unknown = first.began > -inf or (first.lack == NO_START and first.value is None)
         if is_unknown and not _is_creation(first.call) and not self.settings.is_complete:
             _guess_start(versions)
+            for _, version in takewhile(lambda pair: pair[0].lack, pairwise(versions)):
+                if resource in (PODS, REPLICA_SETS) and _may_change_owner(version.call):
+                    self._unknown_owners[key.namespace] = max(version.ended, self._unknown_owners.get(key.namespace, -inf))
         self._objects.setdefault(resource, {}).setdefault(key.namespace, {})[key] = versions
         began = -inf
         for version in versions:
@@ -182,7 +188,9 @@ class Store:
         return self.settings.lack
 
     def has_unknown_change(self, namespace: str, since: float, until: float) -> bool:
-        """Whether a pod or a ReplicaSet whose content is not recorded was written between two times."""
+        """Whether a pod or a ReplicaSet whose content is not recorded was written between two times, or is later moved."""
+        if since < self._unknown_owners.get(namespace, -inf):
+            return True
         return _has_between(self._unknown_changes.get(namespace, ()), since, until)
 
     def is_silent(self, node: str) -> bool:
@@ -308,6 +316,10 @@ def _guess_start(versions: list[Version]) -> None:
             versions[index].value = known
     start.high = versions[1].low - 0.5
     start.began = min(start.began, versions[1].began)
+
+
+def _may_change_owner(call: Call) -> bool:
+    return call.method == "PATCH" and any(at(call.body, "metadata", name) for name in ("labels", "ownerReferences"))
 
 
 def _has_between(times: Sequence[float], since: float, until: float) -> bool:

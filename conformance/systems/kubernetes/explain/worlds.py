@@ -191,8 +191,11 @@ class World(Cache):
         if resource == REPLICA_SETS and self._new_replica_sets and self._choose_value(Unknown.OTHER_MEMBERS) is not None:
             return [*members, *map(make_retired, self._new_replica_sets)]
         number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
+        cached = {*map(key_of, members)}
         inferred = [
-            other for other in self._infer_members(resource, index, value) if self._is_unmentioned(resource, key_of(other))
+            other
+            for other in self._infer_members(resource, index, value)
+            if key_of(other) not in cached and self._may_be_unseen(resource, key_of(other), index, value)
         ]
         self.has_inferred_pods |= resource == PODS and bool(inferred)
         if number is None:
@@ -214,6 +217,12 @@ class World(Cache):
         elif resource == PODS and self._owner and self._owner["kind"] == "DaemonSet":
             inferred += place_twins(known[0], self.store.list_keys(NODES))
         return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
+
+    def _may_be_unseen(self, resource: Resource, key: Key, index: Index, value: Hashable) -> bool:
+        """Whether an object may be in a selection although the recording does not say so. A guess may have a later owner."""
+        versions = self.store.list_versions(resource, key)
+        past = [version for version in versions if version.began < self.until] or versions[:1]
+        return all(version.lack and not (version.value and value in index(version.value)) for version in past)
 
     def _list_ever(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
         """Return a state of each object that a selection has at some time near the write."""

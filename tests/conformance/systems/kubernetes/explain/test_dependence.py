@@ -80,10 +80,10 @@ def test_neighbouring_statuses_rule_out_unseen_objects():
     assert list_unexcused(events, event) == ["status.readyReplicas"]
 
 
-def test_an_unseen_service_and_node_excuse_ports_and_zones_but_not_the_state_of_a_pod():
+def test_an_unseen_service_and_node_excuse_labels_and_zones_but_not_the_state_of_a_pod():
     events = record_running(is_scaled=True)
     event = select(events, "update", "endpointslices")[-1]
-    event["requestObject"]["ports"][0]["port"] = 81
+    event["requestObject"]["metadata"]["labels"]["team"] = "shop"
     for endpoint in event["requestObject"]["endpoints"]:
         endpoint["zone"] = "south"
     assert list_unexcused(events, event) == []
