@@ -47,7 +47,7 @@ def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list
         hazards += ["", f"hazard    {hazard.id} ({', '.join(hazard.resources)})", f"{INDENT}{hazard.effect}"]
         if draws_hazards:
             hazards += _format_example(hazard)
-    lines += abridge(hazards, tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards))
+    lines += abridge(hazards, tabulate_hazards((hazard.id, hazard.effect or "") for hazard in details.hazards))
     for violation in details.violations:
         lines += ["", f"VIOLATED  {violation.id}", *_format_example(violation)]
     return indent(lines, "")
