@@ -8,8 +8,10 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed, sent
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, Object, create, replace
 from kubeproof.impl.client.view import View, key_of
-from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
+
+ALSO_COPIED = ("generateName", "finalizers", "ownerReferences")
+"""A claim is a copy of its whole template, unlike a pod (getPersistentVolumeClaims)."""
 
 
 def claim_names(stateful_set: Object, ordinal: int) -> dict[str, str]:
@@ -35,11 +37,10 @@ def create_claims(view: View, stateful_set: Object, ordinal: int) -> Generator[R
         name = names[template["metadata"]["name"]]
         present = view.get(PERSISTENT_VOLUME_CLAIMS, (namespace, name))
         if present is None:
-            labels = labels_of(template) | (stateful_set["spec"]["selector"].get("matchLabels") or {})
-            new = {
-                "metadata": template["metadata"] | {"name": name, "namespace": namespace, "labels": labels},
-                "spec": template["spec"],
-            }
+            own = {each: template["metadata"].get(each) or {} for each in ("labels", "annotations")}
+            own["labels"] = own["labels"] | (stateful_set["spec"]["selector"].get("matchLabels") or {})
+            own |= {field: template["metadata"][field] for field in ALSO_COPIED if field in template["metadata"]}
+            new = {"metadata": {"name": name, **own}, "spec": template["spec"]}
             response = yield create(PERSISTENT_VOLUME_CLAIMS.path(namespace), new)
             if response.code >= 400:
                 problem = f"the claim {name} cannot be created"
