@@ -150,7 +150,7 @@ def test_any_surplus_slice_may_be_reused(is_reversed):
         return sorted(slices, key=lambda value: str(value["ports"]), reverse=is_reversed)[:count]
 
     def list_subsets(*ports):
-        return [{"addresses": [{"ip": "10.1.0.1"}], "ports": [{"port": port}]} for port in ports]
+        return [{"addresses": [{"ip": f"192.0.2.{port}"}], "ports": [{"port": port}]} for port in ports]
 
     labels = {"app": "web"}
     setup = [ACCOUNT, node("a")]
