@@ -49,6 +49,21 @@ APPLICATION = Kind("a part of a chart or a kustomization", "try `kubeproof manif
 DUMP = Kind(
     "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), OF_TRACES
 )
+NODES = Kind(
+    "the nodes of a cluster",
+    "try `kubeproof failover FILE` or `kubeproof schedule --cluster FILE --pod POD`",
+    ("failover", "schedule --cluster", "serve --apply"),
+    (*OF_OBJECTS, *OF_TRACES),
+)
+PODS = Kind(
+    "pods without a workload",
+    "try `kubeproof schedule --pod FILE --cluster DUMP`",
+    ("schedule --pod", "schedule --cluster", "serve --apply"),
+    (*OF_OBJECTS, *OF_TRACES, "failover"),
+)
+VALUES = Kind("the values of a chart", "try `kubeproof manifests CHART --values FILE`")
+AUDIT_POLICY = Kind("an audit policy", "no command reads it; `kubeproof check --audit-policy` prints one to compare it with")
+KIND_CLUSTER = Kind("a configuration of kind", "no command reads it; describe its nodes as in `kubeproof help failover.md`")
 CONTROL_PLANE = Kind("the description of a control plane", "try `kubeproof failover FILE`", ("failover",))
 KUBECONFIG = Kind("a kubeconfig", "try `kubeproof record kubernetes --kubeconfig FILE --out DIR`")
 SCHEDULER = Kind(
@@ -129,7 +144,7 @@ def _recognise_folder(path: str, limits: Limits) -> Kind | None:
     has_objects = not kinds.isdisjoint((APPLICATION, MANIFESTS, DUMP))
     if detect_format(path, limits):
         return None if has_objects else TRACE  # A bundle of logs and objects suits several commands.
-    if DUMP in kinds:
+    if kinds & {DUMP, NODES}:
         return DUMP
     return MANIFESTS if has_objects else None
 
@@ -139,6 +154,8 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
     text = next(read_chunks(path, limits), b"")[:START_BYTES].decode(errors="replace")
     if name in ("Chart.yaml", "values.yaml", "kustomization.yaml"):
         return APPLICATION
+    if re.fullmatch(r"values[-_.].*\.ya?ml", name):
+        return VALUES
     if name == "kubeproof.toml" or (name == "pyproject.toml" and "[tool.kubeproof" in text):
         return PROJECT
     if name.endswith(".py"):
@@ -176,6 +193,14 @@ def _recognise_objects(text: str) -> Kind | None:
     kinds = set(re.findall(r'\bkind"?: ?"?(\w+)', text))
     if kinds <= {"Event", "EventList", "List"} or "auditID" in text:
         return None
+    if "audit.k8s.io/" in text and kinds == {"Policy"}:
+        return AUDIT_POLICY
+    if "kind.x-k8s.io/" in text and "Cluster" in kinds:
+        return KIND_CLUSTER
+    if kinds <= {"Node", "NodeList", "List"}:
+        return NODES
+    if "Pod" in kinds and not kinds & {"Node", "NodeList"} and not re.search(r'\btemplate"?:', text):
+        return PODS
     if kinds & {"Node", "NodeList"}:
         return DUMP
     if "ClusterConfiguration" in kinds:

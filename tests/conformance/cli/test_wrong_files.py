@@ -2,6 +2,7 @@
 
 import gzip
 import shlex
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -59,15 +60,19 @@ def test_each_command_names_the_reader_of_each_other_file(command):
     ("text", "kind"),
     [
         ('{"level":"info","msg":"elected"}\n{"level":"info"}\n', wrong_files.CUSTOM_LOG),
-        ('{"kind":"Pod","apiVersion":"v1"}', wrong_files.MANIFESTS),
-        ('{\n    "apiVersion": "v1",\n    "items": [{"kind": "Node", ', wrong_files.DUMP),
+        ('{"kind":"Pod","apiVersion":"v1"}', wrong_files.PODS),
+        ('{"kind":"Job","apiVersion":"batch/v1"}', wrong_files.MANIFESTS),
+        ('{"kind":"Node","apiVersion":"v1"}', wrong_files.NODES),
+        ("apiVersion: audit.k8s.io/v1\nkind: Policy\n", wrong_files.AUDIT_POLICY),
+        ("apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\n", wrong_files.KIND_CLUSTER),
+        ('{\n    "apiVersion": "v1",\n    "items": [{"kind": "Pod"}, {"kind": "Node", ', wrong_files.DUMP),
         ("apiVersion: v1\nkind: Config\n", wrong_files.KUBECONFIG),
         ('{"kubeproof":"run","version":1,"system":"register"}\n', wrong_files.RUN),
         ("Dear reader\n", None),
         ("[" * 5000, None),
         ("", None),
     ],
-    ids=range(8),
+    ids=count(),
 )
 def test_kinds_are_recognised_by_content(tmp_path, text, kind):
     (tmp_path / "input").write_bytes(gzip.compress(text.encode()))
