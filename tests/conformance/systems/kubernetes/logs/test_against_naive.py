@@ -229,7 +229,7 @@ def compare(actions, damage, source):
     """A read of a version that never existed adds that version to the history, which the searches do not follow up."""
     found, expected = violated(actions, damage, source)
     if read_old_version in damage and "revision_not_reused" in expected:
-        expected.discard("acknowledged_write_is_kept")  # Reused numbers do not tell which version is older.
+        expected -= {"acknowledged_write_is_kept", "list_consistent"}  # Reused numbers do not tell which version is older.
     assert (found >= expected and bool(found) == bool(expected)) if read_old_version in damage else found == expected
     return found
 
