@@ -16,8 +16,8 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
-REMEMBERED = 1 << 16
-"""So many distinct entries are kept."""
+REMEMBERED = 1 << 12
+"""So many distinct entries are kept. Similar objects follow each other, so more would only be slower."""
 _KEY = re.compile(r"[\w./][^\s#]*:\s")
 _ENTRY = re.compile(
     r"(?!(?i:y|n|yes|no|on|off|true|false|null):)([a-zA-Z][\w./-]*+):"
@@ -36,11 +36,13 @@ class UnusualYaml(Exception):
 def parse_dump(text: str, check: Callable[[], None]) -> list[Any]:
     """Return the documents of a text. `check` may raise to stop. Raises UnusualYaml."""
     parser = _Parser(check)
-    text = "\n" + text.replace("\r\n", "\n")
+    if "\r" in text:
+        text = text.replace("\r\n", "\n")
     if not text.endswith("\n"):
         raise UnusualYaml
     try:
-        return [parser.parse_block(part.lstrip("\n"), 0) for part in re.split(r"\n---(?=\n)", text[:-1]) if part.strip()]
+        parts = [part.lstrip("\n") for part in text[:-1].removeprefix("---\n").split("\n---\n")]
+        return [parser.parse_block(part, 0) for part in parts if part not in ("", "---")]
     except (NotYaml, RecursionError) as error:
         raise UnusualYaml from error
     finally:

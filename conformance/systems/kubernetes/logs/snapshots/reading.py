@@ -34,7 +34,7 @@ UNUSED = ("Secret", "ConfigMap", "Event", "Lease")
 REDACTED = b"***HIDDEN***"
 """The support bundles of troubleshoot.sh have this in place of confidential values."""
 _TYPES = {kind.resource.plural: name for name, kind in BY_NAME.items() if kind.resource.group_version.endswith(name[0])}
-_SECOND_OBJECT = re.compile(rb"\n(?=apiVersion: )")
+_SECOND_OBJECT = re.compile(rb"\napiVersion: (?<!---\napiVersion: )")
 
 
 @dataclass(slots=True)
@@ -89,7 +89,7 @@ def _parse(path: str, text: bytes, limits: Limits) -> Iterable[Any]:
         if not is_yaml(text):
             return [msgspec.json.decode(part) for part in re.split(rb"\n(?=\{)", text) if part.strip()]
         # The outputs of several commands follow each other without a separator.
-        separated = _SECOND_OBJECT.sub(b"\n---\n", text) if text.lstrip().startswith(b"apiVersion: ") else text
+        separated = _SECOND_OBJECT.sub(b"\n---\napiVersion: ", text) if text.lstrip().startswith(b"apiVersion: ") else text
         return parse_dump(separated.decode(), limits.check)
     return [document.value for document in read_documents(Printed(path, text), limits)]
 
