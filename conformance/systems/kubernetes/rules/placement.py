@@ -60,6 +60,8 @@ SCHEDULING = "concepts/scheduling-eviction/"
 ASSIGNMENT = f"{SCHEDULING}assign-pod-node/"
 PRIORITY = f"{SCHEDULING}pod-priority-preemption/"
 EVERY_ADDRESS = "0.0.0.0"
+ZONE_LABEL_IGNORED = "zone_label_is_ignored"
+"""Only the label of a volume excludes the node, and the plugin VolumeZone skips such a claim."""
 on_binding = partial(on, "pods", by=SCHEDULER, when=BINDS)
 on_preemption = partial(on, "pods", by=SCHEDULER, when=DELETES, source=f"{PRIORITY}#preemption")
 
@@ -410,19 +412,20 @@ def _list_targets(pod: Object) -> list[Object]:
     return [volume["iscsi"] for volume in items(pod, "spec", "volumes") if "iscsi" in volume]
 
 
-def _reaches(pod: Object, node: Object, volume: Object, objects: Objects) -> bool:
+def _reaches(node: Object, volume: Object) -> bool:
     """Whether a node is in the topology of a volume. A label of a volume may have several zones."""
     zones = labels(volume).get(ZONE)
     zone = labels(node).get(ZONE)
-    if not matches_node_terms(node, at(volume, "spec", "nodeAffinity", "required")):
-        return False
-    if not zones or not zone or zone in zones.split("__"):
-        return True
-    # When the scheduler itself chooses a volume, it reads only the affinity: VolumeZone skips a claim that is not yet bound.
+    return (not zones or not zone or zone in zones.split("__")) and _has_affinity(node, volume)
+
+
+def _has_affinity(node: Object, volume: Object) -> bool:
+    return matches_node_terms(node, at(volume, "spec", "nodeAffinity", "required"))
+
+
+def _waits_for_consumer(volume: Object, objects: Objects) -> bool:
     class_name = at(volume, "spec", "storageClassName")
-    if not node_of(pod) or not class_name:
-        return False
-    return bool(at(objects.get("storageclasses", class_name, ""), "volumeBindingMode") == "WaitForFirstConsumer")
+    return bool(class_name and at(objects.get("storageclasses", class_name, ""), "volumeBindingMode") == "WaitForFirstConsumer")
 
 
 @_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, "storageclasses", is_mutual=True, monotone="pods")
@@ -442,8 +445,11 @@ def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Chec
         if not get_bound_volume(claim):
             return Mismatch("a bound claim", at(claim, "status", "phase"), claim)
         volume = cache.objects.get(VOLUMES, get_bound_volume(claim), "")
-        if not volume or not _reaches(pod, node, volume, cache.objects):
-            return Mismatch(f"a node that reaches the volume {get_bound_volume(claim)}", name(node))
+        if not volume or not _reaches(node, volume):
+            code = ""
+            if volume and _has_affinity(node, volume) and (claim_name in ephemeral or _waits_for_consumer(volume, cache.objects)):
+                code = ZONE_LABEL_IGNORED
+            return Mismatch(f"a node that reaches the volume {get_bound_volume(claim)}", name(node), code=code)
         if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
             for other in _select_placed(cache.pods.list_naming("pods", claim), pod):
                 if claim_name in list_claim_names(other) and cache.find_node(other):

@@ -105,6 +105,8 @@ class Suspect(NamedTuple):
     """The actors whose writes of the objects that the rule has read may be missing in the sender's cache."""
     doubt: str
     """Why the logs cannot confirm it even if they have every request, or ""."""
+    code: str = ""
+    """That of the rule's Mismatch."""
     webhooks: Sequence[str] = ()
     """The webhooks without whose changes the write would keep the rule."""
 
@@ -322,6 +324,7 @@ class Tallies:
             sender=request.actor if request else NO_ACTOR,
             writers=self._timing.collect_writers(read, reading.observed),
             doubt=doubt,
+            code=violation.code,
             webhooks=webhooks,
         )
         suspects.append(suspect)

@@ -44,11 +44,16 @@ from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
-from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import Handover, blame_webhooks, match_former_leader
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
+    Handover,
+    blame_webhooks,
+    match_former_leader,
+    match_hazards,
+)
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
-from kubeproof.conformance.systems.kubernetes.rules.placement import only_own_pods_are_bound
+from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED, only_own_pods_are_bound
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
 
@@ -197,14 +202,14 @@ class Controllers(of_logs.Rule):
         involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
         handover = Handover(involved, self._list_former_leaders(suspect))
         finding = match_former_leader(make_finding(rule.id, suspect, suspect.sentence, (suspect.place, "this write")), handover)
-        mutated = blame_webhooks(finding, suspect.webhooks)
+        known = match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, ZONE_LABEL_IGNORED)
         if finding.excuse:
             self.findings.add(finding)
             self.excused.append(finding)
             tally.skipped[finding.excuse.effect] += 1
-        elif mutated.excuse:
-            self.findings.add(mutated)
-            tally.skipped[mutated.excuse.effect] += 1
+        elif known.excuse:
+            self.findings.add(known)
+            tally.skipped[known.excuse.effect] += 1
         elif rule is only_own_pods_are_bound and self._is_other_scheduler(suspect.sender):
             tally.skipped["another scheduler has bound them; name its profile with --scheduler-profile"] += 1
         elif doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED
 
 REMOVES_SUCCESSOR = "last_finalizer_removes_successor"
 IGNORES_VERSION = "last_finalizer_ignores_version"
@@ -134,6 +135,13 @@ TOLERATED = _index(
     ),
     Excuse(
         UNFENCED, "a former leader was still active, and Kubernetes has no fencing", (), ALL_RELEASES, _involves_former_leader
+    ),
+    Excuse(
+        ZONE_LABEL_IGNORED,
+        "kube-scheduler ignores the zone label of a volume whose claim is ephemeral, or waits for its first consumer",
+        ("volumes_are_usable",),
+        ALL_RELEASES,
+        lambda _finding, code: code == ZONE_LABEL_IGNORED,
     ),
     Excuse(MUTATED, "a webhook has changed a right request", (), ALL_RELEASES, lambda _finding, webhooks: bool(webhooks)),
 )

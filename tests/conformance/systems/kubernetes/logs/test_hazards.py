@@ -6,6 +6,8 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, TOLERATED
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
+from kubeproof.conformance.systems.kubernetes.rules.placement import volumes_are_usable
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
 from tests.conformance.systems.kubernetes.logs import test_webhooks as webhooks
@@ -100,7 +102,22 @@ def surge_by_webhook(fits):
     return webhooks.check(webhooks.surge(requested=1 if fits else 3))
 
 
+def bind_in_another_zone(fits):
+    logs = controllers.cluster("a")
+    logs.write("admin", "nodes", "/far", metadata={"labels": {ZONE: "one"}})
+    logs.write("admin", "storageclasses", "/disk", volumeBindingMode="WaitForFirstConsumer" if fits else "Immediate")
+    logs.write("admin", "persistentvolumes", "/data", metadata={"labels": {ZONE: "two"}}, spec={"storageClassName": "disk"})
+    bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    logs.write("admin", "persistentvolumeclaims", "team/data", metadata=bound, spec={"volumeName": "data"})
+    logs.now += 100
+    volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+    logs.write("admin", "pods", "team/db", spec=controllers.SPEC | {"volumes": [volume]})
+    logs.bind(controllers.BINDER, "team/db", "far")
+    return controllers.check(controllers.ended(logs), rules=[volumes_are_usable])
+
+
 CASES = {
+    hazards.ZONE_LABEL_IGNORED: (bind_in_another_zone, "volumes_are_usable", "violated"),
     hazards.MUTATED: (surge_by_webhook, "surge_is_kept", "violated"),
     hazards.REMOVES_SUCCESSOR: (remove_successor, "removal_is_requested", "violated"),
     hazards.IGNORES_VERSION: (ignore_version, "cas_no_lost_update", "violated"),

@@ -198,14 +198,3 @@ def test_host_ports_of_sidecars_count_from_release_1_34_on(cluster, version, is_
     cluster.place("first", "a", initContainers=[{"restartPolicy": "Always", "ports": [{"hostPort": 80}]}])
     cluster.settle()
     assert ("ports_are_exclusive" in cluster.place("second", "a", containers=[{"ports": [{"hostPort": 80}]}])) == is_counted
-
-
-@pytest.mark.parametrize(("mode", "is_counted"), [("WaitForFirstConsumer", False), ("Immediate", True)])
-def test_a_zone_label_does_not_restrict_a_volume_that_the_scheduler_chooses(cluster, mode, is_counted):
-    cluster.put("storageclasses", "disk", {}, "", volumeBindingMode=mode)
-    cluster.put("persistentvolumes", "far", {ZONE: "two"}, "", spec={"storageClassName": "disk"})
-    claim = cluster.put("persistentvolumeclaims", "data", spec={"volumeName": "far"})
-    claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
-    cluster.settle()
-    found = cluster.place("db", "a", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
-    assert ("volumes_are_usable" in found) == is_counted
