@@ -8,8 +8,7 @@ systems/kubernetes/manifests/checking.py.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -22,9 +21,9 @@ from kubeproof.conformance.cli.completion import (
 )
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.jobs.manifests import collect_results, generate_event_jobs
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
@@ -121,10 +120,10 @@ def manifests(
             wanted.release = wanted.release or project.release
         invariants += parse_invariant_options(always, eventually)
         executor = cluster or make_local_executor(jobs or available_processors())
-        with _show_search_progress() as show:
-            return check_applications(
-                wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
-            )
+        show = _make_counter()
+        return check_applications(
+            wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
+        )
 
     found = collect_results(wanted.subject, explore_events, Limits(report.time_limit, report.memory_limit))
     results = [report.print(job.run(Limits()), job.lines) for job in generate_event_jobs(found, wanted.subject)]
@@ -132,19 +131,17 @@ def manifests(
     return report.end(results, format_patches(results))
 
 
-@contextmanager
-def _show_search_progress() -> Iterator[Callable[[int, int], None]]:
-    """Show how many searches have finished: on a terminal all the time, and in a log now and then."""
+def _make_counter() -> Callable[[int, int], None]:
+    """Return a function that shows how many searches have finished: on a terminal all the time, and in a log now and then."""
     due = time.monotonic() + PROGRESS_PERIOD_S
-    with open_progress_line() as show:
 
-        def count(done: int, total: int) -> None:
-            nonlocal due
-            text = f"{done:,} of {total:,} searches have finished"
-            if show:
-                show(text)
-            elif time.monotonic() > due:
-                click.echo(text, err=True)
-                due = time.monotonic() + PROGRESS_PERIOD_S
+    def count(done: int, total: int) -> None:
+        nonlocal due
+        text = f"{done:,} of {total:,} searches have finished"
+        if is_progress_shown():
+            show_progress(text)
+        elif time.monotonic() > due:
+            click.echo(text, err=True)
+            due = time.monotonic() + PROGRESS_PERIOD_S
 
-        yield count
+    return count

@@ -6,11 +6,10 @@ Only a terminal gets it. In the log of a CI job, every update would stay.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 
-from kubeproof.conformance.run.progress import is_progress_shown, open_progress, show_progress
+from kubeproof.conformance.run.progress import open_progress
 from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line
 
 ACTIVITIES = {
@@ -44,9 +43,3 @@ def open_command_progress(command: str) -> AbstractContextManager[None]:
     if command in SERVERS or not stream or not stream.isatty() or os.environ.get("TERM") == "dumb":
         return nullcontext()
     return open_progress(ACTIVITIES.get(command, "reading files"), partial(rewrite_line, stream))
-
-
-@contextmanager
-def open_progress_line() -> Iterator[Callable[[str], None] | None]:
-    """Yield a function that replaces the text of the line, or None if there is no line."""
-    yield show_progress if is_progress_shown() else None

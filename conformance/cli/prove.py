@@ -6,7 +6,7 @@ This module parses the options. The proofs are run by proofs/, and formatted by 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -19,10 +19,10 @@ from kubeproof.conformance.cli.completion import (
 )
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, json_option, print_listing
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.progress import open_progress_line
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.proofs import format_mutant, format_proof, format_strengthenings, summarize_proofs
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ def prove(
     from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
     from kubeproof.conformance.proofs.second_opinion import check_satisfiability, require_cvc5
-    from kubeproof.conformance.proofs.work import ProofOptions, ignore_progress
+    from kubeproof.conformance.proofs.work import ProofOptions
     from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
     from kubeproof.conformance.workers.processes import make_local_executor
     from kubeproof.models import catalogue
@@ -97,16 +97,15 @@ def prove(
             raise click.UsageError(str(error)) from None
     names = specs or catalogue.NAMES
     lines = format_mutant if mutants else format_proof
-    with open_progress_line() as show:
-        hints = {} if update_hints and not mutants else load_hints(set(names) & {*catalogue.NAMES, *catalogue.LINKS})
-        opinion = check_satisfiability if second_opinion else None
-        on_progress = ignore_progress if show is None else _make_counter(show, "mutants" if mutants else "obligations")
-        executor = cluster or make_local_executor(jobs or available_processors())
-        how = ProofOptions(executor, hints, update_hints, opinion, on_progress, resumes=True)
-        limits = Limits(report.time_limit, report.memory_limit)
-        aliases = find_ids(property_ or "")
-        pending = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
-        results = [report.print(result, lambda each: lines(each, explain)) for result in pending]
+    hints = {} if update_hints and not mutants else load_hints(set(names) & {*catalogue.NAMES, *catalogue.LINKS})
+    opinion = check_satisfiability if second_opinion else None
+    on_progress = _make_counter("mutants" if mutants else "obligations")
+    executor = cluster or make_local_executor(jobs or available_processors())
+    how = ProofOptions(executor, hints, update_hints, opinion, on_progress, resumes=True)
+    limits = Limits(report.time_limit, report.memory_limit)
+    aliases = find_ids(property_ or "")
+    pending = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
+    results = [report.print(result, lambda each: lines(each, explain)) for result in pending]
     report.print_lines(summarize_proofs(results, explain))
     return report.end(results, format_strengthenings(results))
 
@@ -145,8 +144,8 @@ def spec(name: str, folder: Path | None, as_json: bool) -> int:
     return 0
 
 
-def _make_counter(show: Callable[[str], None], noun: str) -> Progress:
-    return lambda done, total: show(f"{done:,} of {total:,} {noun}")
+def _make_counter(noun: str) -> Progress:
+    return lambda done, total: show_progress(f"{done:,} of {total:,} {noun}")
 
 
 def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
