@@ -14,11 +14,15 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import descr
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import APPLIES_SLOWLY, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
 CRASH_LOOP_S = 600.0
 """Equal failures with shorter pauses get one sentence. The kubelet waits up to five minutes before a restart."""
+SLOW_PERIOD_S = 600.0
+"""Of slow applies with shorter pauses, only the slowest get a sentence."""
+STALL_S = 1.0
+"""etcd warns of applies from 100 ms on, which healthy clusters have. Kubernetes' SLO for an API call allows this long."""
 _FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED, Kind.EXITS)
 
 
@@ -27,6 +31,7 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
     for log in logs:
         temporary = find_temporary(log)
         failures: dict[tuple[str, str], list[Entry]] = defaultdict(list)
+        applies: dict[str, list[Entry]] = defaultdict(list)
         previous: Entry | None = None
         for entry in log.entries:
             name = names[entry]
@@ -38,6 +43,8 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
                 timeline.add(
                     name, make_mark(entry, Weight.FAULT, f"{name} is restarted with --force-new-cluster", depth=Depth.ROOT)
                 )
+            elif entry.hint == APPLIES_SLOWLY and entry not in temporary:
+                applies[name].append(entry)
             elif entry.kind is Kind.HINT and entry not in temporary:
                 what = f"{name} {_describe_hint(entry)}"
                 timeline.add(name, make_mark(entry, Weight.HINT, what, Severity.WARNING, depth=Depth.SYMPTOM))
@@ -45,6 +52,20 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
         for (name, what), repeats in failures.items():
             for run in split_runs(repeats, CRASH_LOOP_S):
                 _draw_failures(name, what, run, wrong, timeline)
+        for name, repeats in applies.items():
+            for run in split_runs(repeats, SLOW_PERIOD_S):
+                _draw_applies(name, run, timeline)
+
+
+def _draw_applies(name: str, run: Sequence[Entry], timeline: Timeline) -> None:
+    """Draw slow applies. Brief ones are no incident, but may be the sign of another event's cause."""
+    slowest = max(run, key=lambda entry: entry.duration_s)
+    for entry in run:
+        mark = make_mark(entry, Weight.DRAWN, f"{name} {_describe_hint(entry)}", depth=Depth.SYMPTOM)
+        if entry is slowest:
+            is_brief = 0 < entry.duration_s < STALL_S
+            mark = mark._replace(weight=Weight.HINT, severity=Severity.NONE if is_brief else Severity.WARNING)
+        timeline.add(name, mark)
 
 
 def _is_echo(entry: Entry, previous: Entry | None) -> bool:
@@ -74,7 +95,9 @@ def _describe_failure(entry: Entry, *, is_temporary: bool) -> str:
 
 
 def _describe_hint(entry: Entry) -> str:
-    details = [re.sub(r"(\.\d)\d+", r"\1", entry.other)] if entry.other else []
+    details = []
+    if duration := re.sub(r"\d+\.\d+", lambda number: f"{float(number[0]):.1f}", entry.other):
+        details.append(f"up to {duration}" if entry.count > 1 else duration)
     if entry.count > 1:
         details.append(f"{entry.count} times")
     return f"{entry.hint} ({', '.join(details)})" if details else entry.hint

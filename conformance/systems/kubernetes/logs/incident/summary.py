@@ -72,6 +72,8 @@ def _explains_more(mark: TimelineMark, main: TimelineMark) -> bool:
         return False
     if mark.error and mark.depth == Depth.SYMPTOM and not classify_error(mark.error):
         return False  # An unknown error explains only its own line.
+    if main.severity == Severity.WARNING and not mark.severity and not mark.error:
+        return False  # A slow apply is not explained by a less slow one.
     return mark.depth > (main.depth if main.error else Depth.TIMEOUT)
 
 

@@ -289,3 +289,20 @@ def test_the_first_member_may_campaign_until_the_others_start(tmp_path, second, 
     campaigns = [(term, f"a became candidate at term {term}") for term in (2, 3, 4)]
     result = saved(tmp_path, {"a": [*start(0, "a", 1), *campaigns, *wins(second, "a", 5)]})
     assert bool(find_main_events(result.details.incident)) == is_incident
+
+
+def log_apply(time, took):
+    return log_fields(time, {"msg": "apply request took too long", "took": took})
+
+
+def test_slow_applies_are_reported_by_the_slowest(tmp_path):
+    result = saved(tmp_path, {"a": [(1, "1.2s"), (20, "156.8ms"), (21, "6.66s"), (22, "900ms"), (23, "1..s")]}, log_apply)
+    what, _, why = format_incident_report(result)[:3]
+    assert what == "At 23:59:50 UTC, a applies a request slowly (up to 6.7s, 4 times)."
+    assert why == "The logs state no cause."
+
+
+def test_brief_applies_are_no_incident(tmp_path):
+    incident = saved(tmp_path, {"a": [(1, "104ms"), (30, "199ms")]}, log_apply).details.incident
+    assert not find_main_events(incident)
+    assert [mark.what for mark in incident.sentences] == ["a applies a request slowly (199ms)"]

@@ -6,9 +6,11 @@ stay in memory. reader.py builds them, and the checks of this folder and the inc
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import Origin
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
@@ -65,6 +67,13 @@ class Entry:
     """How much later the last of the equal lines is."""
     error: str = ""
     """The error that the line states."""
+
+    @property
+    def duration_s(self) -> float:
+        """The longest duration that the lines of a hint state, or 0."""
+        with suppress(ValueError):
+            return float(parse_duration(self.other))
+        return 0.0
 
     def to_evidence(self, what: str) -> Evidence:
         """Return this line as evidence for a violation."""

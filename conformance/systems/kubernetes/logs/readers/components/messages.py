@@ -127,6 +127,7 @@ _NO_LEADER = "reports that there is no leader"
 _NO_HEARTBEAT = "cannot renew its heartbeat"
 FAILED = "fails"
 """The hint of a campaign that is known to have failed."""
+APPLIES_SLOWLY = "applies a request slowly"
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
 
 # A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
@@ -235,8 +236,8 @@ PATTERNS = (
         rf"heartbeat on time(?:{_GAP}(?:exceeded-duration=|timeout for ){_DURATION})?",
         "sends a heartbeat late",
     ),
-    _pattern(Kind.HINT, "took too long", rf"apply request took too long(?:{_GAP} took={_DURATION})?", "applies a request slowly"),
-    _pattern(Kind.HINT, "took too long", rf"took too long \({_DURATION}\) to execute", "applies a request slowly"),
+    _pattern(Kind.HINT, "took too long", rf"apply request took too long(?:{_GAP} took={_DURATION})?", APPLIES_SLOWLY),
+    _pattern(Kind.HINT, "took too long", rf"took too long \({_DURATION}\) to execute", APPLIES_SLOWLY),
     _pattern(Kind.HINT, "took too long", "ReadIndex response took too long", "waits for its leader to confirm a read"),
     _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:{_GAP} took={_DURATION})?", "syncs its disk slowly"),
     _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),

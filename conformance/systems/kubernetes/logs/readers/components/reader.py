@@ -205,6 +205,8 @@ def _append(log: Log, entry: Entry) -> None:
         if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else SIMULTANEOUS_S):
             first.count += 1
             first.repeated_s = max(first.repeated_s, entry.time - first.time)
+            if entry.kind is Kind.HINT and entry.other and entry.duration_s > first.duration_s:
+                first.other = entry.other
             return
         log.bursts[key] = entry
     log.entries.append(entry)
