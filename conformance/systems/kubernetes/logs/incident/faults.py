@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import descr
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import LEASE_KINDS
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import APPLIES_SLOWLY, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
@@ -30,6 +31,8 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
     """Add the faults and hints of all logs. `wrong` are the lines that complete violations, which have their own marks."""
     for log in logs:
         temporary = find_temporary(log)
+        # terms.py and leases.py draw the shutdowns that matter to an election. The tail of a log may not show any role.
+        has_role = any(entry.member or entry.kind in LEASE_KINDS for entry in log.entries)
         failures: dict[tuple[str, str], list[Entry]] = defaultdict(list)
         applies: dict[str, list[Entry]] = defaultdict(list)
         previous: Entry | None = None
@@ -43,6 +46,8 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
                 timeline.add(
                     name, make_mark(entry, Weight.FAULT, f"{name} is restarted with --force-new-cluster", depth=Depth.ROOT)
                 )
+            elif entry.kind is Kind.STOPS and not has_role and entry not in temporary:
+                timeline.add(name, make_mark(entry, Weight.FAULT, f"{name} is shut down", Severity.WARNING, depth=Depth.STOP))
             elif entry.hint == APPLIES_SLOWLY and entry not in temporary:
                 applies[name].append(entry)
             elif entry.kind is Kind.HINT and entry not in temporary:

@@ -306,3 +306,9 @@ def test_brief_applies_are_no_incident(tmp_path):
     incident = saved(tmp_path, {"a": [(1, "104ms"), (30, "199ms")]}, log_apply).details.incident
     assert not find_main_events(incident)
     assert [mark.what for mark in incident.sentences] == ["a applies a request slowly (199ms)"]
+
+
+@pytest.mark.parametrize("earlier", [[], wins(1, "a", 2)])
+def test_a_shutdown_is_reported_once_with_or_without_an_election(tmp_path, earlier):
+    result = saved(tmp_path, {"a": [*earlier, (9, "received signal; shutting down")]})
+    assert [mark.what for mark in result.details.incident.sentences].count("a is shut down") == 1
