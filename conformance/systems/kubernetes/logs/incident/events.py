@@ -59,6 +59,7 @@ class Event(NamedTuple):
     time: float
     place: Place
     user: str
+    impersonator: str
     program: str
     address: str
     verb: str
@@ -103,6 +104,7 @@ class _Line(Struct, rename="camel"):
     stage_timestamp: datetime | None = None
     verb: str = ""
     user: _User | str | None = None
+    impersonated_user: _User | None = None
     user_agent: str = ""
     addresses: list[str] | None = msgspec.field(default=None, name="sourceIPs")
     object_ref: _Reference | None = None
@@ -162,10 +164,12 @@ def _decode_event(place: Place, text: bytes) -> Event:
     metadata = object_.metadata
     reference = line.object_ref or _Reference(line.stream.rpartition("/")[2], metadata.namespace)
     status = line.response_status or _Status()
+    sender = line.user.username if isinstance(line.user, _User) else ""
     return Event(
         time=time.timestamp(),
         place=place,
-        user=line.user.username if isinstance(line.user, _User) else "",
+        user=line.impersonated_user.username if line.impersonated_user else sender,
+        impersonator=sender if line.impersonated_user else "",
         program=line.user_agent.partition("/")[0],
         address=line.addresses[0] if line.addresses else "",
         verb=line.verb,

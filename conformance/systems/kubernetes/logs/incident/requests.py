@@ -193,7 +193,8 @@ def _sort(marks: Sequence[TimelineMark]) -> list[TimelineMark]:
 
 
 def _name_sender(event: Event) -> str:
-    return event.user.removeprefix("system:").removeprefix("serviceaccount:kube-system:") or event.program or "a client"
+    name = event.user.removeprefix("system:").removeprefix("serviceaccount:kube-system:") or event.program or "a client"
+    return f"{name} (impersonated by {event.impersonator})" if event.impersonator else name
 
 
 def _describe_write(event: Event) -> str:

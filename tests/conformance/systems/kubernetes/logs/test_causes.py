@@ -312,3 +312,8 @@ def test_brief_applies_are_no_incident(tmp_path):
 def test_a_shutdown_is_reported_once_with_or_without_an_election(tmp_path, earlier):
     result = saved(tmp_path, {"a": [*earlier, (9, "received signal; shutting down")]})
     assert [mark.what for mark in result.details.incident.sentences].count("a is shut down") == 1
+
+
+def test_a_denial_names_the_impersonated_user(tmp_path):
+    denial = make_request(1, "get", "web", "", 403) | {"impersonatedUser": {"username": "bob"}}
+    assert "bob (impersonated by ann) cannot get" in format_incident_report(check_audit_log(tmp_path, [denial]))[0]
