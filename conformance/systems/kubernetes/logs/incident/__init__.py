@@ -9,5 +9,5 @@ leases.py the holders of Leases, campaigns.py the failed elections, faults.py cr
 starts.py sets apart the errors of a start that soon succeeds. repeats.py and wording.py help with the sentences.
 
 A report adds more. requests.py draws the writes that a result cites, which events.py reads again, workloads.py groups, and
-diffs.py compares. summary.py then says in three sentences what happened, to what, and why.
+diffs.py compares. failures.py groups failed requests. summary.py then says in three sentences what happened, to what, and why.
 """

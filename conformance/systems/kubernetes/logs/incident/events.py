@@ -67,6 +67,8 @@ class Event(NamedTuple):
     subresource: str
     code: int
     error: str
+    is_denied: bool
+    """Whether authorization has rejected it. Admission answers with 403, too."""
     request: bytes
     content: bytes
     kind: str
@@ -93,6 +95,10 @@ class _Status(Struct, frozen=True):
     message: str = ""
 
 
+class _Annotations(Struct, frozen=True):
+    decision: str = msgspec.field(default="", name="authorization.k8s.io/decision")
+
+
 class _Object(Struct, frozen=True):
     kind: str = ""
     metadata: Metadata = Metadata()
@@ -111,6 +117,7 @@ class _Line(Struct, rename="camel"):
     response_status: _Status | None = None
     request_object: Raw = _NO_BODY
     response_object: Raw = _NO_BODY
+    annotations: _Annotations | None = None
     t1: datetime | None = None
     t: datetime | None = None
     stream: str = ""
@@ -177,6 +184,7 @@ def _decode_event(place: Place, text: bytes) -> Event:
         subresource=reference.subresource,
         code=status.code,
         error=status.message or status.reason,
+        is_denied=line.annotations is not None and line.annotations.decision == "forbid",
         request=bytes(line.request_object),
         content=content,
         kind=object_.kind,

@@ -10,7 +10,6 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from http.client import responses
 from typing import NamedTuple
 
@@ -18,6 +17,7 @@ from msgspec import structs
 
 from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, read_events
+from kubeproof.conformance.systems.kubernetes.logs.incident.failures import FailedRequests, Failures
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place, Severity
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
 from kubeproof.conformance.systems.kubernetes.logs.incident.workloads import Workloads, format_name
@@ -48,31 +48,25 @@ class Citation(NamedTuple):
     is_missing: bool = False
 
 
-@dataclass(slots=True)
-class _Failures:
-    """The requests of one process that have failed with one status."""
-
-    first: Event
-    end: float
-    count: int = 0
-
-
 def add_requests(incident: Incident, citations: Sequence[Citation]) -> Incident:
     """Return the incident with the cited lines, their workloads, and the failed requests."""
     marked = {(mark.file, mark.line) for lane in incident.lanes for mark in lane.marks}
     events = dict(_read_places(incident.files, marked | {citation.place for citation in citations}))
     workloads = Workloads(events.values())
-    failures: dict[tuple[Process, int], _Failures] = {}
+    failures = FailedRequests()
     for path in incident.files:
         for event in read_events(path, lambda _, text: _FAILED.search(text) or workloads.may_need(text)):
             workloads.add(event)
-            _count_failure(event, failures)
+            failures.add(event)
     drawing = _Drawing(incident, events, workloads)
     for citation in sorted(citations, key=lambda citation: -citation.severity):
         if citation.place in events:
             drawing.draw_citation(citation, events[citation.place])
-    for group in sorted(failures.values(), key=lambda group: -group.count)[:MAX_FAILURES]:
-        drawing.draw_failures(group)
+    of_starts, others = failures.split(incident.files)
+    for group in of_starts[:MAX_FAILURES]:
+        drawing.draw_failures(group, is_of_start=True)
+    for group in others[:MAX_FAILURES]:
+        drawing.draw_failures(group, is_of_start=False)
     return drawing.finish()
 
 
@@ -88,16 +82,6 @@ def _read_single_events(path: str, lines: Collection[int]) -> Iterator[tuple[Pla
     for event in read_events(path, lambda line, _: line in lines, max(lines)):
         found[event.place] = None if event.place in found else event
     return ((place, event) for place, event in found.items() if event)
-
-
-def _count_failure(event: Event, failures: dict[tuple[Process, int], _Failures]) -> None:
-    # A disruption budget rejects evictions with 429 by design, and a probe of /readyz fails at each start.
-    has_failed = event.code in (401, 403, 429) or event.code >= 500
-    if has_failed and event.target.resource and event.subresource != "eviction":
-        group = failures.setdefault(((event.program, event.address), event.code), _Failures(event, event.time))
-        group.first = min(group.first, event, key=lambda failure: failure.time)
-        group.end = max(group.end, event.time)
-        group.count += 1
 
 
 class _Drawing:
@@ -134,14 +118,17 @@ class _Drawing:
             self._topics.add(citation.topic)
             self._sentences.append(mark)
 
-    def draw_failures(self, failures: _Failures) -> None:
-        """Mark the first of some failed requests."""
+    def draw_failures(self, failures: Failures, *, is_of_start: bool) -> None:
+        """Mark the first of some failed requests. Those of a start get no sentence."""
         event = failures.first
         status = f"{event.code} {responses.get(event.code, '')}".strip()
         target = f"{event.target.resource} {format_name(event.target)}".strip()
         what = f"{_name_sender(event)} cannot {event.verb} {target}: {status}"
-        if failures.count > 1:
-            what += f" ({failures.count:,} such responses in {format_time_span(failures.end - event.time)})"
+        if failures.total > 1:
+            what += f" ({failures.total:,} such responses in {format_time_span(failures.end - event.time)})"
+        if is_of_start:
+            self._add_to_process(event, TimelineMark(event.time, what, *event.place, "drawn"))
+            return
         mark = TimelineMark(event.time, what, *event.place, "hint", severity=int(Severity.WARNING))
         mark.subject = self._name_process(event)
         mark.diff = self._workloads.diff_event(event)

@@ -317,3 +317,24 @@ def test_a_shutdown_is_reported_once_with_or_without_an_election(tmp_path, earli
 def test_a_denial_names_the_impersonated_user(tmp_path):
     denial = make_request(1, "get", "web", "", 403) | {"impersonatedUser": {"username": "bob"}}
     assert "bob (impersonated by ann) cannot get" in format_incident_report(check_audit_log(tmp_path, [denial]))[0]
+
+
+@pytest.mark.parametrize(
+    ("requests", "is_incident"),
+    [
+        ([(1, "get", 403), (2, "list", 200)], False),
+        ([(1, "get", 403), (2, "get", 404), (500, "get", 403), (501, "get", 404)], False),
+        ([(1, "get", 403)], True),
+        ([(1, "get", 403), (90, "get", 200)], True),
+        ([(1, "patch", 403), (2, "get", 200)], True),
+        ([(1, "get", 200), (2, "get", 403), (3, "get", 200)], True),
+        ([(1, "get", 403), (2, "get", 200), (300, "get", 403)], True),
+    ],
+)
+def test_a_denial_during_a_start_is_no_incident(tmp_path, requests, is_incident):
+    events = []
+    for second, verb, code in requests:
+        event = make_request(second, verb, "web", "", code) | {"user": {"username": "system:kube-scheduler"}, "level": "Metadata"}
+        event.pop("responseObject", None)
+        events.append(event | {"annotations": {"authorization.k8s.io/decision": "forbid" if code == 403 else "allow"}})
+    assert ("Forbidden" in format_incident_report(check_audit_log(tmp_path, events))[0]) == is_incident
