@@ -34,6 +34,9 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
         covered = _join([lane.name for lane in incident.lanes] or incident.files or ["no process"])
         return ["The timeline has no failure and no change of leader.", f"It covers {covered}.", "There is no cause to report."]
     main = episode[0]
+    if main.severity == Severity.WARNING:
+        # Every cluster has warnings, so only an equal error connects two.
+        episode = [main, *(mark for mark in episode if mark.error and mark.error == main.error)]
     stale_writes = [mark for lane in incident.lanes for mark in lane.marks if mark.kind == "unfenced" and mark.subject]
     return [
         f"At {_format_time(main)} UTC, {_PROPERTY.sub('', main.what).rstrip('.')}.",

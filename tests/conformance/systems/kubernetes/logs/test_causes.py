@@ -338,3 +338,8 @@ def test_a_denial_during_a_start_is_no_incident(tmp_path, requests, is_incident)
         event.pop("responseObject", None)
         events.append(event | {"annotations": {"authorization.k8s.io/decision": "forbid" if code == 403 else "allow"}})
     assert ("Forbidden" in format_incident_report(check_audit_log(tmp_path, events))[0]) == is_incident
+
+
+def test_a_warning_affects_only_those_with_its_error(tmp_path):
+    logs = {"a": [(1, FORBIDDEN)], "b": [(2, FORBIDDEN)], "c": [(300, FORBIDDEN.replace("ann", "bob"))]}
+    assert format_incident_report(saved(tmp_path, logs, klog))[1] == "This affects a and b."
