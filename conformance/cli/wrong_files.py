@@ -22,6 +22,7 @@ from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_log_sections
 
 TIME_LIMIT_S = 10
 START_BYTES = 1 << 20
@@ -151,7 +152,8 @@ def _recognise_folder(path: str, limits: Limits) -> Kind | None:
 
 def _recognise_file(path: str, limits: Limits) -> Kind | None:
     name = os.path.basename(path)
-    text = next(read_chunks(path, limits), b"")[:START_BYTES].decode(errors="replace")
+    start = next(read_chunks(path, limits), b"")[:START_BYTES]
+    text = start.decode(errors="replace")
     if name in ("Chart.yaml", "values.yaml", "kustomization.yaml"):
         return APPLICATION
     if re.fullmatch(r"values[-_.].*\.ya?ml", name):
@@ -162,6 +164,8 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
         if "Specification(" in text:
             return SPECIFICATION
         return MODEL if re.search(r"^def model\(|\b(Model|operator_model)\(", text, re.MULTILINE) else None
+    if has_log_sections(start):
+        return TRACE  # Its logs may quote any document, such as the configuration of kubeadm.
     record = _parse_object(text.partition("\n")[0])
     if record.get("kubeproof") == "run":
         return CHECKED_RUN if detect_format(path, limits) else RUN

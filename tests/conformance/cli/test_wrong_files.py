@@ -104,3 +104,10 @@ def test_a_repetition_is_rejected_without_blaming_the_kind_of_file(tmp_path, mon
 def test_a_port_has_one_stub():
     with pytest.raises(InvalidInput, match="db:80 is given twice"):
         Surroundings.parse("loopback", ["db:80=one", "db:80=other"])
+
+
+@pytest.mark.parametrize("kind", ["ClusterConfiguration", "Node", "Pod"])
+def test_a_bundle_is_not_taken_for_a_document_that_it_quotes(tmp_path, kind):
+    path = tmp_path / "logs.txt"
+    path.write_text(f"==> Last Start <==\napiVersion: v1\nkind: {kind}\n")
+    assert wrong_files.recognise(str(path), Limits()) is wrong_files.TRACE

@@ -37,7 +37,12 @@ class Section(NamedTuple):
 
 def has_sections(start: bytes) -> bool:
     """Return whether a file that starts like this is the output of one of the two commands."""
-    if _DUMP.search(start, 0, _TITLE_BYTES) or _MINIKUBE.search(start, 0, _TITLE_BYTES):
+    return bool(_DUMP.search(start, 0, _TITLE_BYTES)) or has_log_sections(start)
+
+
+def has_log_sections(start: bytes) -> bool:
+    """Return whether this start of a file has the heading of a log, as one of the two commands prints it."""
+    if _MINIKUBE.search(start, 0, _TITLE_BYTES):
         return True
     return b"\n" + _START in start and b"apiVersion" in start.partition(_START)[0]
 
