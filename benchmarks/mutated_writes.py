@@ -43,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import Object
 
 Field = tuple[str | int, ...]
@@ -258,8 +259,11 @@ def explain_only(events: list[Object]) -> Iterator[None]:
     times = {round(datetime.fromisoformat(event["stageTimestamp"]).timestamp(), 4) for event in events}
 
     def make_explainer(subject: Subject, store: Store, calls: list[Call], budget: Budget) -> Explainer:
-        is_mutated = any(round(call.ended, 4) in times for call in calls)
-        return Explainer(subject, store, calls if is_mutated else [], budget)
+        mutated = [call for call in calls if round(call.ended, 4) in times]
+        keys = {key for call in mutated if call.body is not None for key in subject.find_keys(call, store)}
+        if mutated and subject.name == SCHEDULER:  # Its group has all namespaces, but each pod is explained by itself.
+            calls = [call for call in calls if call in mutated or not keys.isdisjoint(subject.find_keys(call, store))]
+        return Explainer(subject, store, calls if mutated else [], budget)
 
     with patch.object(engine, "Explainer", make_explainer), patch.object(engine.Roster, "find_omissions", lambda *_: ()):
         yield
