@@ -177,7 +177,7 @@ class AuditReader:
         if not 200 <= status.code < 300:
             return _read_failure(event, reference, status, request, resource)
         may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
-        if may_be_heartbeat:
+        if resource == "leases" and not is_election and verb in ("update", "patch"):
             self._audited.live_nodes.add(reference.name)
         if may_be_heartbeat and (heartbeat := _try_heartbeat(event, reference, request)):
             self._audited.with_bodies.add(resource)
