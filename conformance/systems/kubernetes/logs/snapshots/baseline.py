@@ -17,7 +17,13 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.store import Summary
-from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION, NO_MATCH, NO_START, Version, shows_unlogged_write
+from kubeproof.conformance.systems.kubernetes.explain.versions import (
+    ANY_REVISION,
+    NO_MATCH,
+    NO_START,
+    Version,
+    shows_unlogged_write,
+)
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mention, Mentions
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import ObjectList, Snapshot
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Span
@@ -67,10 +73,10 @@ class Baseline:
         conflicting = {snapshot.path for snapshot in snapshots if self._has_namesake(snapshot)} - linked
         is_related = bool(linked) or (not conflicting and any(map(self._shares_node, snapshots)))
         for index, snapshot in enumerate(snapshots):
-            if not is_related or snapshot.path in conflicting:
-                self.foreign.append(snapshot.path)
-            else:
+            if is_related and snapshot.path not in conflicting:
                 self._add(snapshot, ~index, Trust.CERTAIN if snapshot.path in linked else Trust.PRESUMED)
+            elif any(_list_objects(snapshot)):
+                self.foreign.append(snapshot.path)
 
     def summarize(self, trust: Trust) -> Summary:
         """Return the objects for the engine. Those with less than some trust are stand-ins."""
