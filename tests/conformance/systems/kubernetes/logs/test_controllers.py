@@ -44,7 +44,8 @@ def no_deletion(_write, _history):
 def check(logs, files=(AUDIT,), rules=(two_pods, fast_disks), **options):
     texts = {name: "".join(json.dumps(line) + "\n" for line in lines) for name, lines in logs.files(*files).items()}
     recordings = [Recording(name, iter([text.encode()])) for name, text in texts.items()]
-    return decide_recordings(recordings, Limits(), rules=rules, **options)
+    # These objects have only the fields that the rules read, so the reference cannot run on them.
+    return decide_recordings(recordings, Limits(), rules=rules, custom_controllers=["all"], **options)
 
 
 def verdict(logs, rule, files=(AUDIT,), **options):
@@ -56,7 +57,7 @@ def cluster(*pods):
     logs.write("admin", "namespaces", "/team")
     logs.write("admin", "nodes", "/a", metadata={"labels": {"disk": "ssd"}})
     for name in pods:
-        logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC)
+        logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC, status={})
     return logs
 
 
@@ -201,7 +202,7 @@ def test_a_binding_with_an_unknown_outcome_explains_no_deletion(tmp_path):
     logs.delete("admin", "pods", "team/a")
     del logs.audit[-1]
     logs.now -= STEP_S - 1
-    assert kubeproof.check(ended(logs).save(tmp_path)).holds
+    assert kubeproof.check(ended(logs).save(tmp_path), custom_controllers=["all"]).holds
 
 
 def test_an_unknown_object_that_is_older_than_the_logs_hides_nothing_new():

@@ -111,7 +111,7 @@ def bind_in_another_zone(fits):
     logs.write("admin", "persistentvolumeclaims", "team/data", metadata=bound, spec={"volumeName": "data"})
     logs.now += 100
     volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
-    logs.write("admin", "pods", "team/db", spec=controllers.SPEC | {"volumes": [volume]})
+    logs.write("admin", "pods", "team/db", spec=controllers.SPEC | {"volumes": [volume]}, status={})
     logs.bind(controllers.BINDER, "team/db", "far")
     return controllers.check(controllers.ended(logs), rules=[volumes_are_usable])
 
