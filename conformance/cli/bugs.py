@@ -14,9 +14,7 @@ import click
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.completion import (
-    make_id_completer,
-)
+from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_common_options, cluster_option, jobs_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text

@@ -9,9 +9,7 @@ from __future__ import annotations
 import click
 
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.completion import (
-    complete_scenario,
-)
+from kubeproof.conformance.cli.completion import complete_scenario
 from kubeproof.conformance.cli.options import add_engine_options, make_jobs_option, require_distinct_settings, set_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.compare import make_comparison

@@ -14,10 +14,7 @@ import click
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, point_to_manual
-from kubeproof.conformance.cli.completion import (
-    make_completer,
-    make_id_completer,
-)
+from kubeproof.conformance.cli.completion import make_completer, make_id_completer
 from kubeproof.conformance.cli.conform_apiserver import apiserver
 from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
@@ -25,9 +22,7 @@ from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.scenarios.entries import (
-    ComponentTests,
-)
+from kubeproof.conformance.scenarios.entries import ComponentTests
 
 if TYPE_CHECKING:
     from kubeproof.conformance.conform.components import Component

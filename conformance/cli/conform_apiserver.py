@@ -17,9 +17,7 @@ from kubeproof.conformance.cli.options import add_engine_options, create_out_fol
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.apiserver import make_api_server_job
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.entries import (
-    ApiServerEntry,
-)
+from kubeproof.conformance.scenarios.entries import ApiServerEntry
 
 
 def _parse_commands(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> dict[str, str]:

@@ -15,9 +15,7 @@ from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.record import ask_for_user
-from kubeproof.conformance.scenarios.entries import (
-    StoreEntry,
-)
+from kubeproof.conformance.scenarios.entries import StoreEntry
 
 
 @click.command("store", cls=Command, manual="conform-store.md")

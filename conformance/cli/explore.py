@@ -17,11 +17,7 @@ import click
 from kubeproof.conformance.catalogue import MAPS
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.completion import (
-    complete_scenario,
-    make_completer,
-    make_id_completer,
-)
+from kubeproof.conformance.cli.completion import complete_scenario, make_completer, make_id_completer
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,

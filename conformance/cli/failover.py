@@ -18,9 +18,7 @@ from kubeproof.conformance.report.outages import format_cluster
 from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
-from kubeproof.conformance.scenarios.entries import (
-    FailoverEntry,
-)
+from kubeproof.conformance.scenarios.entries import FailoverEntry
 
 
 @click.command(cls=Command, manual="failover.md")

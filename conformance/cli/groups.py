@@ -22,13 +22,7 @@ from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import format_release
-from kubeproof.conformance.report.results import (
-    INDENT,
-    ResultFormatter,
-    format_result,
-    format_verdict,
-    make_printable,
-)
+from kubeproof.conformance.report.results import INDENT, ResultFormatter, format_result, format_verdict, make_printable
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails

@@ -16,9 +16,7 @@ import click
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.completion import (
-    make_id_completer,
-)
+from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.manifests import collect_results, generate_event_jobs

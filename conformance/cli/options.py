@@ -20,12 +20,7 @@ from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.command import Option
-from kubeproof.conformance.cli.completion import (
-    Complete,
-    complete_setting,
-    make_completer,
-    make_id_completer,
-)
+from kubeproof.conformance.cli.completion import Complete, complete_setting, make_completer, make_id_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif

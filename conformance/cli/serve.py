@@ -29,9 +29,7 @@ from click.core import ParameterSource
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.completion import (
-    make_id_completer,
-)
+from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import select_brief

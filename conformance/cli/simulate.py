@@ -17,10 +17,7 @@ from click.shell_completion import CompletionItem
 from kubeproof.conformance.catalogue import SIMULATIONS, load_simulation
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.completion import (
-    make_id_completer,
-    select_settings,
-)
+from kubeproof.conformance.cli.completion import make_id_completer, select_settings
 from kubeproof.conformance.cli.options import (
     MIX,
     add_engine_options,

@@ -19,9 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.entries import (
-    ApiServerEntry,
-)
+from kubeproof.conformance.scenarios.entries import ApiServerEntry
 
 
 def make_api_server_job(entry: ApiServerEntry, out: Path | None) -> Job:

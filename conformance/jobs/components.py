@@ -18,10 +18,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.entries import (
-    ComponentEntry,
-    ComponentTests,
-)
+from kubeproof.conformance.scenarios.entries import ComponentEntry, ComponentTests
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 

@@ -7,9 +7,7 @@ from functools import partial
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.entries import (
-    FailoverEntry,
-)
+from kubeproof.conformance.scenarios.entries import FailoverEntry
 
 
 def list_clusters(entry: FailoverEntry) -> Iterator[tuple[str, Callable[[Limits], list[Result]]]]:

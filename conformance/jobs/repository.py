@@ -32,13 +32,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, hash_input
 from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Result, Verdict
-from kubeproof.conformance.scenarios.entries import (
-    ApiServerEntry,
-    ComponentEntry,
-    ConformTable,
-    FailoverEntry,
-    StoreEntry,
-)
+from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, ConformTable, FailoverEntry, StoreEntry
 from kubeproof.conformance.scenarios.project import (
     Project,
     Subject,

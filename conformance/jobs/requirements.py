@@ -9,12 +9,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.properties import (
-    AS_EXPECTED,
-    list_property_ids,
-    report_unmatched_requirements,
-    require_properties,
-)
+from kubeproof.conformance.run.properties import AS_EXPECTED, list_property_ids, report_unmatched_requirements, require_properties
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 

@@ -12,9 +12,7 @@ from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.entries import (
-    StoreEntry,
-)
+from kubeproof.conformance.scenarios.entries import StoreEntry
 from kubeproof.impl.release import parse_version
 
 

@@ -7,21 +7,8 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from kubeproof.conformance.jobs.apiserver import make_api_server_job
-from kubeproof.conformance.library.arguments import (
-    Names,
-    Path,
-    Paths,
-    format_path,
-    list_names,
-    make_entry,
-)
-from kubeproof.conformance.library.outcomes import (
-    Outcomes,
-    Tested,
-    TestedServers,
-    TestedStore,
-    run_job,
-)
+from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, make_entry
+from kubeproof.conformance.library.outcomes import Outcomes, Tested, TestedServers, TestedStore, run_job
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known

@@ -9,11 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from kubeproof.conformance.library.arguments import (
-    Names,
-    format_path,
-    list_names,
-)
+from kubeproof.conformance.library.arguments import Names, format_path, list_names
 from kubeproof.conformance.library.outcomes import Tested, make_outcome
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command

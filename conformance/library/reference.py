@@ -6,20 +6,8 @@ import os
 from contextlib import closing
 
 from kubeproof.conformance.jobs.compare import make_comparison
-from kubeproof.conformance.library.arguments import (
-    Path,
-    Setting,
-    format_path,
-    format_settings,
-)
-from kubeproof.conformance.library.outcomes import (
-    Compared,
-    Injected,
-    Outcome,
-    Outcomes,
-    Replayed,
-    make_outcome,
-)
+from kubeproof.conformance.library.arguments import Path, Setting, format_path, format_settings
+from kubeproof.conformance.library.outcomes import Compared, Injected, Outcome, Outcomes, Replayed, make_outcome
 from kubeproof.conformance.report.comparison import format_comparison
 from kubeproof.conformance.report.exploration import format_bug
 from kubeproof.conformance.run.limits import Limits

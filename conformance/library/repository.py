@@ -7,11 +7,7 @@ from dataclasses import replace
 
 from kubeproof.conformance.jobs.repository import HERE, Verification, share_limits
 from kubeproof.conformance.jobs.requirements import decide_ci_verdict
-from kubeproof.conformance.library.outcomes import (
-    Outcome,
-    Outcomes,
-    make_outcome,
-)
+from kubeproof.conformance.library.outcomes import Outcome, Outcomes, make_outcome
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, exit_code
 from kubeproof.conformance.scenarios.project import OWN_FILE, read_project
