@@ -145,7 +145,7 @@ def _advise_on_gaps(result: Result) -> str:
     if isinstance(details, ExplorationDetails | ComparisonDetails) and details.walked:
         return "next: random steps can only find violations; for `holds`, search a small size exhaustively"
     if isinstance(details, CheckDetails) and all(gap.kind is GapKind.UNCHECKED for gap in result.gaps):
-        return "next: nothing wrong was found; check a recording that has what is missing"
+        return "next: for a verdict, check a recording that has what is missing"
     return ""
 
 
