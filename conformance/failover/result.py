@@ -77,7 +77,7 @@ def check_failover(
 ) -> list[Result]:
     """Return a result for each failure of the cluster in some files. Raises InvalidInput."""
     subject = " ".join(paths)
-    results = []
+    results: list[Result] = []
     try:
         question = read_question(paths, limits, release)
         checker = Checker(question, seeds, limits)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from kubeproof.impl.release import Behaviour, Release
@@ -37,7 +37,7 @@ def with_conditions(value: Object, wanted: Iterable[Condition], now: str) -> Obj
     return value | {"status": value["status"] | {"conditions": [*conditions.values()]}}
 
 
-def observe_generation(release: Release, pod: Object) -> Object:
+def observe_generation(release: Release, pod: Mapping[str, Any]) -> Object:
     """Return the field that tells which generation of a pod its new status or condition is about, if the release writes it."""
     generation = pod["metadata"].get("generation")
     if generation and release.has(Behaviour.POD_GENERATIONS_OBSERVED):

@@ -117,7 +117,7 @@ def _group(release: Release, endpoints: Object) -> dict[tuple[str, PortsKey], Gr
         for address, is_ready in subset.addresses[:MOST]:
             ip = ip_address(normalize(address["ip"]))
             text = str(ip) if release.has(Behaviour.MIRRORED_ADDRESSES_NORMALIZED) else address["ip"]
-            more = {field: address[field] for field in ("nodeName", "hostname", "targetRef") if field in address}
+            more: Object = {field: address[field] for field in ("nodeName", "hostname", "targetRef") if field in address}
             group = groups.setdefault((f"IPv{ip.version}", ports_key(ports)), Group(ports, []))
             group.endpoints.append({"addresses": [text], "conditions": {"ready": is_ready}, **more})
     return groups
