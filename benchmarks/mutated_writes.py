@@ -40,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.explain import engine
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
+from kubeproof.conformance.systems.kubernetes.explain.omissions import Roster
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
@@ -265,7 +266,7 @@ def explain_only(events: list[Object]) -> Iterator[None]:
             calls = [call for call in calls if call in mutated or not keys.isdisjoint(subject.find_keys(call, store))]
         return Explainer(subject, store, calls if mutated else [], budget)
 
-    with patch.object(engine, "Explainer", make_explainer), patch.object(engine.Roster, "find_omissions", lambda *_: ()):
+    with patch.object(engine, "Explainer", make_explainer), patch.object(Roster, "find_omissions", lambda *_: ()):
         yield
 
 

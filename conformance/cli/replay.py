@@ -8,15 +8,12 @@ those or only of the reference.
 from __future__ import annotations
 
 from contextlib import closing
-from functools import partial
 
 import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result
 
 
 @click.command(cls=Command, manual="command-line.md")
@@ -44,7 +41,9 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: boo
         if node or model:
             raise click.UsageError("--real replays Runs of `explore failover`, which have no --node or --model")
         return _replay_on_real_components(runs, report)
-    return report.check_all("replay", runs, partial(check_replay, node=node, model=model))
+    from kubeproof.conformance.scenarios.replay import replay as replay_run
+
+    return report.check_all("replay", runs, lambda run, limits: replay_run(run, limits, node, model))
 
 
 def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
@@ -53,10 +52,3 @@ def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
 
     with interrupt_on_signals(), closing(RealCluster()) as cluster:
         return report.check_all("replay", runs, cluster.replay)
-
-
-def check_replay(run: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
-    """Replay a Run. Its only property is that the same happens again."""
-    from kubeproof.conformance.scenarios.replay import replay as replay_run
-
-    return replay_run(run, limits, node, model)

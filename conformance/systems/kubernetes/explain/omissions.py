@@ -53,7 +53,8 @@ class Roster:
         for subject, calls in writes:
             companions = () if subject.name == SCHEDULER else WORKLOADS
             self._releases |= dict.fromkeys([subject.name, *companions], calls[-1].release)
-            self._releases = dict.fromkeys(self._running, calls[-1].release) | self._releases
+            for name in self._running:
+                self._releases.setdefault(name, calls[-1].release)
         until = min(until, max(store.calls[-1].ended, store.settings.active_until))
         for subject in self._subjects:
             if release := self._releases.get(subject.name):
