@@ -78,7 +78,7 @@ class Search:
         self._base = calls[0].base if calls[0].method == "PUT" else 0
         pinned = self._pin(calls[0])
         for number, variant in enumerate(subject.variants):
-            awaited = {call for call in earlier if subject.awaits(variant, call)}
+            awaited = {call for call in earlier if subject.awaits(variant, call, cache)}
             self._awaited.append(awaited)
             if all(map(self._may_be_cached, awaited)):
                 self._push(_Guess(pinned, number), 1 + number, 1 + number)

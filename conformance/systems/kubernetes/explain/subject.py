@@ -56,7 +56,7 @@ class Subject(NamedTuple):
     """Whether a write of the sender is this controller's. The first subject of the table that claims a write gets it."""
     variants: Sequence[Any] = (None,)
     """The hidden states in which a sync may start, the usual one first."""
-    awaits: Callable[[Any, Call], bool] = lambda _variant, _call: False
+    awaits: Callable[[Any, Call, Cache], bool] = lambda _variant, _call, _cache: False
     """Whether a variant runs only when the cache has the effect of an earlier write for the key."""
     rereads: tuple[Resource, ...] = ()
     """The collections from which it gets objects anew in the middle of a sync."""

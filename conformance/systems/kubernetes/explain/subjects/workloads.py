@@ -13,12 +13,14 @@ from functools import partial
 from itertools import takewhile
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import find_owner_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     DEPLOYMENTS,
@@ -30,7 +32,7 @@ from kubeproof.impl.client.requests import (
     STATEFUL_SETS,
     Object,
 )
-from kubeproof.impl.client.view import Key
+from kubeproof.impl.client.view import Key, by_controller
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import target_of
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Stage, daemon_set
@@ -45,6 +47,8 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.template_hash import template_hash
 
 STATEFUL_SET = stateful_set(AS_RELEASED)
+MANY_FAILURES = 7
+"""So many give a Job its longest backoff. No log shows how many the controller remembers."""
 
 
 class State(Enum):
@@ -80,9 +84,28 @@ def _read_hash(attempt: Attempt, template: Object, collisions: int | None) -> st
     return template_hash(template, collisions)
 
 
-def _awaits_pods(variant: State | Stage, call: Call) -> bool:
+def _awaits_pods(variant: State | Stage, call: Call, _cache: Cache) -> bool:
     is_scaling = call.resource == PODS and call.method in ("POST", "DELETE") and call.is_accepted
     return is_scaling and variant not in (State.EXPECTING, Stage.CLEAN_UP, Stage.STATUS)
+
+
+def _awaits_counted_pods(variant: State | Stage, call: Call, cache: Cache) -> bool:
+    """DaemonSets and Jobs only count the deletions that they expect, so the removal of any of their pods satisfies one."""
+    return _awaits_pods(variant, call, cache) and not (call.method == "DELETE" and _has_lost_sibling(call, cache))
+
+
+def _has_lost_sibling(deletion: Call, cache: Cache) -> bool:
+    """Whether another client has removed a pod of the same owner between a deletion and a sync."""
+    store = cache.store
+    pod = store.find_value(PODS, deletion.key, deletion.began)
+    if pod is None or deletion.ended < cache.since:
+        return False
+    for key in store.select_keys(PODS, by_controller, controller_of(pod), deletion.began, cache.until):
+        last = store.list_versions(PODS, key)[-1]
+        is_removed = last.value is None and deletion.began < last.ended and last.began < cache.until
+        if is_removed and key != deletion.key and last.call.sender != deletion.sender:
+            return True
+    return False
 
 
 def _describe_replicator(kind: str, make: Callable[..., Controller]) -> Subject:
@@ -112,7 +135,7 @@ def _start_job(attempt: Attempt) -> Steps:
     patched = {call.key for call in attempt.earlier if call.method == "PATCH" and call.is_accepted and _untracks(call)}
     untracked = frozenset(patched - {call.key for call in attempt.calls if call.method == "PATCH"})
     controller = job_controller(partial(_pick_logged, attempt), Expectations(state is State.EXPECTING, untracked))
-    return attempt.reconcile(controller, Backoff(1, attempt.now) if state is State.BACKING_OFF else None)
+    return attempt.reconcile(controller, Backoff(MANY_FAILURES, attempt.now) if state is State.BACKING_OFF else None)
 
 
 def _untracks(patch: Call) -> bool:
@@ -167,12 +190,12 @@ OF_WORKLOADS = (
         _start_daemon_set,
         partial(find_owner_keys, "DaemonSet"),
         variants=(Stage.MANAGE, Stage.CLEAN_UP, Stage.UPDATE, Stage.STATUS),
-        awaits=_awaits_pods,
+        awaits=_awaits_counted_pods,
         has_stages=True,
         digests={NODES: lambda node: (node["metadata"].get("labels"), node["spec"].get("taints"))},
         watcher=DAEMON_SET,
     ),
-    Subject(JOB.name, _start_job, _find_job_keys, variants=tuple(State), awaits=_awaits_pods, watcher=JOB),
+    Subject(JOB.name, _start_job, _find_job_keys, variants=tuple(State), awaits=_awaits_counted_pods, watcher=JOB),
     Subject(
         DISRUPTION.name,
         lambda attempt: attempt.reconcile(DISRUPTION),

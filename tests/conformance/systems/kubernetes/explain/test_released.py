@@ -1,6 +1,6 @@
 """The real controllers' writes are explained in unusual situations.
 
-released/ has the writes of some namespaces, cut from audit logs of 1.34.3 and 1.36.3 with random users and stubs for kubelets.
+released/ has the writes of some namespaces, cut from audit logs of 1.31 to 1.36 with random users and stubs for kubelets.
 """
 
 from functools import cache
@@ -37,6 +37,8 @@ def test_a_release_holds(release):
         pytest.param("1.36", "endpointslice-controller", id="slices without ports are kept"),
         pytest.param("1.36", "statefulset-controller", id="a relabelled revision, and a deletion during a binding"),
         pytest.param("1.36", "disruption-controller", id="a custom scale"),
+        pytest.param("job-backoff", "job-controller", id="a failure is counted late in a long backoff"),
+        pytest.param("daemon-deleted-twice", "daemon-set-controller", id="another pod's removal satisfies an expectation"),
     ],
 )
 def test_all_writes_of_a_controller_are_explained(release, controller):
