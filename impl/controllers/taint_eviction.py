@@ -9,7 +9,6 @@ from collections.abc import Generator, Iterable
 from functools import partial
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, sent_unless_gone
 from kubeproof.impl.client.requests import NODES, PODS, Object, get
 from kubeproof.impl.client.view import Key, View, by_node, key_of
@@ -65,7 +64,7 @@ def _reconcile(bugs: Bugs, fixes: Fixes, view: View, due: float | None, key: Key
     if latest is None or (fixes.deletes_with_uid and latest["metadata"]["uid"] != pod["metadata"]["uid"]):
         return None
     marked = condition(latest, "DisruptionTarget") or {}
-    is_marked = marked.get("reason") == REASON and observe_generation(view.release, latest).items() <= marked.items()
+    is_marked = marked.get("reason") == REASON  # UpdatePodCondition does not compare observedGeneration.
     reason = "" if is_marked and view.release.has(Behaviour.TERMINATING_PODS_EVICTED) else REASON
     yield from end_pod(view.release, fixes, latest, now, reason, MESSAGE, is_forced=bugs.evicted_pods_forgotten)
     return None

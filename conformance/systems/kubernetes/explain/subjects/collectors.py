@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import list_owners
-from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.client.requests import NODES, PODS, delete_by_name
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
@@ -56,10 +56,20 @@ def _start_pod_collector(attempt: Attempt) -> Steps:
 
 def _start_eviction(attempt: Attempt) -> Steps:
     """Evict a pod. That is only overdue if it needs no timer, since each restart of the controller resets these."""
-    if attempt.calls:
+    if _resumes_eviction(attempt):
+        yield delete_by_name(PODS.path(*attempt.key))
+    elif attempt.calls:
         yield from attempt.reconcile(TAINT_EVICTION, attempt.now)
     elif (pod := attempt.view.get(PODS, attempt.key)) and not is_deleted(pod):
         yield from attempt.reconcile(TAINT_EVICTION)
+
+
+def _resumes_eviction(attempt: Attempt) -> bool:
+    """Whether a deletion follows the mark of its pod. All evictions share a rate limit, which can hold it back for long."""
+    if not (attempt.calls and attempt.earlier) or attempt.calls[0].method != "DELETE":
+        return False
+    mark = attempt.earlier[-1]
+    return mark.method == "PATCH" and mark.is_accepted and attempt.now < mark.ended + attempt.view.store.settings.longest_lag_s
 
 
 COLLECTORS = (

@@ -39,6 +39,8 @@ def test_a_release_holds(release):
         pytest.param("1.36", "disruption-controller", id="a custom scale"),
         pytest.param("job-backoff", "job-controller", id="a failure is counted late in a long backoff"),
         pytest.param("daemon-deleted-twice", "daemon-set-controller", id="another pod's removal satisfies an expectation"),
+        pytest.param("evicted-again", "taint-eviction-controller", id="a mark of an older generation stays"),
+        pytest.param("throttled-eviction", "taint-eviction-controller", id="a deletion comes 15 s after its mark"),
     ],
 )
 def test_all_writes_of_a_controller_are_explained(release, controller):
