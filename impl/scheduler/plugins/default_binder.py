@@ -14,4 +14,4 @@ class DefaultBinder(Plugin):
     def bind(self, pod: PodInfo, node: str) -> Work:
         binding = {"metadata": {"name": pod.name, "uid": pod.uid}, "target": {"kind": "Node", "name": node}}
         response = yield create(f"{PODS.path(*pod.key)}/binding", binding)
-        return None if response.code == 201 else Status(Code.ERROR, (response.body["message"],))
+        return None if response.code < 300 else Status(Code.ERROR, (response.body["message"],))
