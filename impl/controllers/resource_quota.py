@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from functools import partial
+from math import ceil
 
 from kubeproof.impl.apiserver.admission.usage import usage_of
 from kubeproof.impl.apiserver.admission.usage.scopes import is_about
@@ -82,13 +83,12 @@ def _reconcile(period: float, view: View, _memory: None, key: Key, now: float) -
 
 def _used(view: View, quota: Object, hard: Mapping[str, str], now: float) -> Amounts:
     """The usage of each resource that a quota limits."""
+    moment = timestamp(ceil(now))  # A deadline has whole seconds, and has passed in any later fraction of its second.
     total: Amounts = dict.fromkeys(sorted(hard), ZERO)
     for resource, name, _ in (*COUNTED, *custom_kinds(view)):
         usage = usage_of(name)
         if any(map(usage.counts, hard)):
             for value in view.select(resource, by_namespace, quota["metadata"]["namespace"]):
                 if is_about(quota, value, usage):
-                    total = plus(
-                        total, {each: amount for each, amount in usage.of(value, timestamp(now)).items() if each in hard}
-                    )
+                    total = plus(total, {each: amount for each, amount in usage.of(value, moment).items() if each in hard})
     return total

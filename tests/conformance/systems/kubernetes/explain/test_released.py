@@ -41,6 +41,7 @@ def test_a_release_holds(release):
         pytest.param("daemon-deleted-twice", "daemon-set-controller", id="another pod's removal satisfies an expectation"),
         pytest.param("evicted-again", "taint-eviction-controller", id="a mark of an older generation stays"),
         pytest.param("throttled-eviction", "taint-eviction-controller", id="a deletion comes 15 s after its mark"),
+        pytest.param("overdue-pod", "resourcequota-controller", id="a pod ceases to count in the second of its deadline"),
     ],
 )
 def test_all_writes_of_a_controller_are_explained(release, controller):
