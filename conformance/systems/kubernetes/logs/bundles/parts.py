@@ -27,6 +27,8 @@ _OTHER_ARCHIVES = {b"7z\xbc\xaf\x27\x1c": "7z", b"Rar!\x1a\x07": "rar", b"\x04\x
 _OF_KUBELET = re.compile(r"(?P<pod>[a-z0-9.-]+)_(?P<namespace>[a-z0-9-]+)_(?P<container>[a-z0-9-]+)-[0-9a-f]{64}\.log")
 """A file of /var/log/containers."""
 _OVERLAP_BYTES = 1 << 14
+_SEARCHED_CHUNKS = 256
+"""An invalid part is searched only so far, about 64 MiB. A longer one may have anything."""
 
 
 class Content(Flag):
@@ -84,7 +86,10 @@ class Part:
             self.unread = find_content(islice(self.open(), 1)) & Content.EVENTS
             self.end_line = 1
         else:
-            content = find_content(self.read())
+            chunks = self.read()
+            content = find_content(islice(chunks, _SEARCHED_CHUNKS))
+            if next(chunks, None) is not None:
+                content = Content.UNKNOWN
             self.unread |= content
             self.end_line = error.line or 1
 
