@@ -110,7 +110,7 @@ def find_content(chunks: Iterable[bytes]) -> Content:
     content = Content.NOTHING
     rest = b""
     for number, chunk in enumerate(chunks):
-        text = rest + chunk
+        text = rest + chunk.strip(b"\0")  # A rotation may leave gigabytes of zeros.
         if find_audit_event(text) >= 0 or (number == 0 and starts_with_events(text)):
             content |= Content.EVENTS
         if Content.MESSAGES not in content and has_entries(text):
