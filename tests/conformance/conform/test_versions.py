@@ -108,4 +108,4 @@ def test_a_plan_whose_webhook_is_skipped_is_unknown(tmp_path):
     subject = ComponentUnderTest(MANAGER, make_reference_command(["replicaset-controller"]), has_own_flags=True)
     result = check_component(str(file), subject, Options(replay="no fault"), Limits())
     assert result.verdict is Verdict.UNKNOWN
-    assert 'skipped the webhook "pods.example.com"' in result.message
+    assert 'nothing serves the webhook "pods.example.com"' in result.message

@@ -61,7 +61,10 @@ class Entries(Model):
         now = json.loads(state)
         value = apply(now, request)
         if answer is not UNKNOWN:
-            is_omitted = answer.get("value") is None and request.get("f") not in ("read", "get") and value is not REJECTED
+            if request.get("f") in ("read", "get"):
+                is_omitted = "value" not in answer  # `nil` is a value that a read can return.
+            else:
+                is_omitted = answer.get("value") is None and value is not REJECTED
             if not is_omitted and repr(value) != repr(answer.get("value")):
                 return REJECTED
         return json.dumps(now, sort_keys=True)

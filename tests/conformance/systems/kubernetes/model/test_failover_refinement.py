@@ -63,8 +63,8 @@ def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch)
 
 @pytest.mark.long
 def test_a_controller_that_acts_before_its_cache_has_its_own_write_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
-    def create_another(_view: Any, rollout: Rollout, name: str) -> Any:
-        another = deployment_revisions._new_replica_set(rollout, 1, deployment_revisions.template_hash)
+    def create_another(view: Any, rollout: Rollout, name: str) -> Any:
+        another = deployment_revisions._new_replica_set(view.release, rollout, 1, deployment_revisions.template_hash)
         another["metadata"]["name"] = f"{name}b"
         yield create(REPLICA_SETS.path("default"), another)
         raise Failed("the name is in use")
