@@ -28,10 +28,10 @@ endif
 	$(RUN) pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
 	echo '$(CURDIR)' > $@
 
-verify: setup  ## the main job: all proofs and traces, and some explorations and simulations (three minutes)
+verify: setup  ## the main job: all proofs, and some traces, explorations and simulations (three minutes)
 	$(RUN) kubeproof verify --shipped --quick
 
-verify-full: setup  ## the same with all quick scenarios and simulations
+verify-full: setup  ## the same with all traces, quick scenarios and simulations
 	$(RUN) kubeproof verify --shipped
 
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out

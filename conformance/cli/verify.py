@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 @click.command(cls=Command, manual="ci.md")
-@click.option("--quick", is_flag=True, help="Of what ships, run all proofs and traces, and some explorations and simulations.")
+@click.option("--quick", is_flag=True, help="Of what ships, run all proofs, and some traces, explorations and simulations.")
 @click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
 @click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
 @click.option(

@@ -70,11 +70,9 @@ SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
 SEEDS = 200
 QUICK_SEEDS = 20
 QUICK_SIMULATED = ("etcd, all faults",)
-QUICK_SCENARIOS = (
-    *("raft-elections", "etcd-crash", "store-txn", "watch-victims", "lease-expiry", "backup-restore", "election-failover"),
-    *("cluster-binding", "cluster-replicas", "failover", "scripted-rolling-update"),
-)
-"""`--quick` explores one or two scenarios of each layer, from Raft to the controllers."""
+QUICK_SCENARIOS = ("etcd-crash", "election-failover", "cluster-binding", "failover")
+QUICK_TRACES = 2
+"""`--quick` replays this many traces of each real component."""
 
 
 class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
@@ -105,7 +103,8 @@ def run_groups(
         yield "traces of Raft", check_recorded_runs(PACKAGE / "traces", limits)
         yield "proofs", prove_specifications(limits, executor)
         yield "interaction files", run_interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
-        yield "traces of real components", replay_real_traces(REAL, limits, executor)
+        per_component = QUICK_TRACES if is_quick else None
+        yield "traces of real components", replay_real_traces(REAL, limits, executor, per_component)
         if is_quick:
             yield "explorations", explore_scenarios(QUICK_SCENARIOS, limits, executor)
             yield "simulations", run_simulations(QUICK_SEEDS, QUICK_SIMULATED, limits, executor)
@@ -119,7 +118,7 @@ def run_groups(
 def describe_skipped(*, is_quick: bool = False) -> str | None:
     """Say in one line which parts are not checked; None if there are none."""
     if is_quick:
-        return f"--quick explores {len(QUICK_SCENARIOS)} of {len(list_shipped())} scenarios, and omits most simulations"
+        return f"--quick explores {len(QUICK_SCENARIOS)} of {len(list_shipped())} scenarios, and omits most real traces and simulations"
     missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None
@@ -162,14 +161,16 @@ def _check_recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     return decision.make_summary(f"traces/{row.file}", "check", summary, message=message, seconds=seconds)
 
 
-def list_real_traces(folder: Path) -> list[Path]:
-    """Return the traces of all real components."""
-    return sorted(folder.glob("*/*.gz"))
+def list_real_traces(folder: Path, per_component: int | None = None) -> list[Path]:
+    """Return the traces of all real components, or the first few of each."""
+    return [path for component in sorted(folder.glob("*")) for path in sorted(component.glob("*.gz"))[:per_component]]
 
 
-def replay_real_traces(folder: Path, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+def replay_real_traces(
+    folder: Path, limits: Callable[[], Limits], executor: Executor | None, per_component: int | None = None
+) -> Iterator[Result]:
     """Replay the recordings of each real component on the reference. A component has one result, and each failure another."""
-    paths = list_real_traces(folder)
+    paths = list_real_traces(folder, per_component)
     if not paths:
         yield Result("traces/real", "check", Verdict.INVALID, message="no traces of real components were found")
         return

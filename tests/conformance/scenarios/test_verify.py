@@ -22,6 +22,11 @@ def verdicts(folder: Path) -> list[tuple[str, Verdict]]:
     return [(Path(result.subject).name, result.verdict) for result in replay_real_traces(folder, Limits, make_local_executor(1))]
 
 
+def test_a_sample_has_traces_of_every_component():
+    components = [path.parent.name for path in list_real_traces(REAL, per_component=1)]
+    assert components == ["apiserver", "controllers", "etcd", "raft", "scheduler"]
+
+
 def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "etcd").mkdir()
     shutil.copy(REAL / "etcd/a04-txn.ndjson.gz", tmp_path / "etcd")
