@@ -118,7 +118,7 @@ def run_groups(
 def describe_skipped(*, is_quick: bool = False) -> str | None:
     """Say in one line which parts are not checked; None if there are none."""
     if is_quick:
-        return f"--quick explores {len(QUICK_SCENARIOS)} of {len(list_shipped())} scenarios, and omits most real traces and simulations"
+        return f"--quick explores {len(QUICK_SCENARIOS)} of {len(list_shipped())} scenarios, and samples traces and simulations"
     missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None
