@@ -31,6 +31,10 @@ class Unavailable(InvalidInput):
     """The input may be correct, but rendering it takes something that this machine lacks. Its verdict is `unknown`."""
 
 
+class Incomplete(Unavailable):
+    """The checkout or this machine lacks what a check requires, such as a submodule or Helm. That never passes."""
+
+
 class ChartName(NamedTuple):
     """A chart in a repository of charts. `version` may be a range."""
 
