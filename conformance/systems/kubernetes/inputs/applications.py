@@ -87,6 +87,8 @@ class Application:
     undeployed: tuple[str, ...] = ()
     """The charts, kustomizations and folders around it that neither Flux nor Argo CD deploys."""
     store: ChartStore | None = None
+    part_of: str | None = None
+    """The application for whose remote charts, remote bases and plugins it stands."""
 
     def render(self, limits: Limits, values: Mapping[str, Any] | None = None, namespace: str | None = None) -> list[Readable]:
         """Return what there is to read. A chart gets these further values. Raises InvalidInput and LimitReached."""

@@ -24,3 +24,7 @@ class Refusal(NamedTuple):
     file: str
     line: int | None
     problem: str
+    is_certain: bool = False
+    """Whether the repository shows all that decides it."""
+    is_of_cluster: bool = False
+    """Whether it depends on a setting or version of the deployer, so that one deployed application with this cause refutes it."""

@@ -51,7 +51,7 @@ def report_refusals(application: Application, accepted: Sequence[Acceptance]) ->
     """Yield a gap for each refusal by the deployer, unless the user accepts this very application. Raises InvalidInput."""
     # A pattern is written for what cannot be rendered, such as remote charts, and must not let a broken sync pass.
     named = [acceptance for acceptance in accepted if acceptance.name]
-    for _, file, line, problem in application.refusals:
+    for _, file, line, problem, *_ in application.refusals:
         yield from report_application(application, GapKind.UNSETTLED, InvalidInput(file, line, problem), named)
 
 
