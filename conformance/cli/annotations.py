@@ -10,6 +10,7 @@ from kubeproof.conformance.cli.output import locate_finding, merge_annotations
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.sarif import LEVELS
 from kubeproof.conformance.jobs.requirements import decide_ci_verdict
+from kubeproof.conformance.report.causes import find_warnings
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
 from kubeproof.conformance.run.verdict import Result
 
@@ -18,17 +19,21 @@ ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 
 
 def annotate(*results: Result) -> None:
-    """Print an annotation for each finding of the results that do not hold."""
+    """Print an annotation for each finding of the results that do not hold, and for each warning."""
     for finding, place, story, events in merge_annotations(results):
-        level = LEVELS[decide_ci_verdict(finding)]
-        path, line = locate_finding(finding, place)
         title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
         event = f" on {', '.join(events)}" if events else ""
-        properties = {"file": relate_to_root(path), "line": str(line), "title": title + event}
-        shown = ",".join(f"{name}={_percent_encode(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
         text = "\n".join([finding.message or finding.subject, *story])
-        command = escape(f"{level} {shown}::{_percent_encode(text, ESCAPED)}")
-        print(f"::{command}", file=get_unescaped_stderr(), flush=True)
+        _print_command(LEVELS[decide_ci_verdict(finding)], *locate_finding(finding, place), title + event, text)
+    for place, result in find_warnings(results).items():
+        _print_command("warning", *locate_finding(result, place), "warning", place.what)
+
+
+def _print_command(level: str, path: str, line: int, title: str, text: str) -> None:
+    properties = {"file": relate_to_root(path), "line": str(line), "title": title}
+    shown = ",".join(f"{name}={_percent_encode(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
+    command = escape(f"{level} {shown}::{_percent_encode(text, ESCAPED)}")
+    print(f"::{command}", file=get_unescaped_stderr(), flush=True)
 
 
 def _percent_encode(text: str, escaped: dict[str, str]) -> str:

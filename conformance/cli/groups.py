@@ -17,15 +17,22 @@ import click
 
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.job import Job
-from kubeproof.conformance.jobs.manifests import BASE_SUBJECT
 from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.lines import select_brief
+from kubeproof.conformance.report.manifests import (
+    format_closing_notes,
+    format_comparison,
+    format_coverage,
+    format_failures,
+    format_patches,
+    list_warnings,
+)
 from kubeproof.conformance.report.opening import format_release
-from kubeproof.conformance.report.results import INDENT, ResultFormatter, format_result, format_verdict, make_printable
+from kubeproof.conformance.report.results import ResultFormatter, format_result, format_verdict, make_printable
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import list_outside
@@ -83,8 +90,6 @@ def print_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]
 def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
     results = [report.print(job.run(limits()), job.lines) for job in jobs]
     if manifests := [result for result in results if result.kind == "manifests"]:
-        from kubeproof.conformance.report.manifests import format_closing_notes, format_patches
-
         report.print_lines([*format_closing_notes(manifests), *format_patches(manifests)])
     return report.end(results)
 
@@ -95,12 +100,16 @@ def write_summary(file: BinaryIO, results: Sequence[Result]) -> None:
     lines = [
         *[line for result in failed for line in format_result(result)],
         *_summarize_failovers(results),
-        *_summarize_manifests(results),
+        *_summarize_manifests(results, has_warnings=False),
     ]
     block = "".join(f"    {make_printable(click.unstyle(line))}\n" for line in select_brief(lines, Counter())).encode()
+    if warnings := list_warnings(results):
+        folded = "".join(f"    {line}\n" for line in warnings)
+        block += f"\n<details><summary>Warnings: {len(warnings)}</summary>\n\n{folded}\n</details>\n".encode()
     if len(block) > SUMMARY_BYTES_MAX:
         block = block[:SUMMARY_BYTES_MAX].rpartition(b"\n")[0] + b"\n\nThe log of the job has the rest.\n"
-    file.write(f"### kubeproof: {_format_total(results)}\n\n".encode() + block)
+    title = "; ".join(filter(None, [format_coverage(results), _format_total(results)]))
+    file.write(f"### kubeproof: {title}\n\n".encode() + block)
 
 
 def _summarize_failovers(results: Sequence[Result]) -> Iterator[str]:
@@ -113,15 +122,14 @@ def _summarize_failovers(results: Sequence[Result]) -> Iterator[str]:
             yield from format_cluster(own)
 
 
-def _summarize_manifests(results: Sequence[Result]) -> list[str]:
+def _summarize_manifests(results: Sequence[Result], *, has_warnings: bool = True) -> Iterator[str]:
     manifests = [result for result in results if result.kind == "manifests"]
-    if not manifests:
-        return []
-    from kubeproof.conformance.report.manifests import format_closing_notes, format_failures, format_patches
-
-    comparisons = [result.message for result in manifests if result.subject == BASE_SUBJECT]
-    compared = [INDENT + make_printable(part) for message in comparisons for part in message.split("; ")]
-    return [*compared, *format_failures(manifests), *format_closing_notes(manifests), *format_patches(manifests, is_brief=True)]
+    for result in manifests:
+        if isinstance(result.details, BaseDetails):
+            yield from format_comparison(result)
+    yield from format_failures(manifests)
+    yield from format_closing_notes(manifests, has_warnings=has_warnings)
+    yield from format_patches(manifests, is_brief=True)
 
 
 def _print_line(
@@ -142,7 +150,12 @@ def _print_line(
     worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     figures = f"{counts[Verdict.HOLDS]} of {len(results)} hold{others}, {time.perf_counter() - started:.1f} s"
-    report.print_lines([f"{format_verdict(worst)}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip()])
+    label = format_verdict(worst)
+    if coverage := format_coverage(results):
+        figures = f"{coverage}{others}, {time.perf_counter() - started:.1f} s"
+        if worst is Verdict.HOLDS and len(results) == 1:  # Only the comparison has a result, so no application holds.
+            label = "SKIPPED "
+    report.print_lines([f"{label}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip()])
     return results
 
 

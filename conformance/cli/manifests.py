@@ -63,7 +63,8 @@ COUNT = click.IntRange(min=1)
     multiple=True,
     metavar="HAZARD",
     shell_complete=make_id_completer("hazard", manual.HAZARDS),
-    help="Count no_readiness_probe, no_pre_stop or job_behind_service as a violation, not as a note. Repeatable.",
+    help="Count no_readiness_probe, no_pre_stop or job_behind_service as a violation, not as a note; "
+    "or fail for withdrawn, unmodelled or external. Repeatable.",
 )
 @click.option(
     "--scores",

@@ -17,9 +17,11 @@ from urllib.parse import quote
 from kubeproof.conformance.cli.output import Annotation, locate_finding, merge_annotations
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.jobs.requirements import decide_ci_verdict
+from kubeproof.conformance.report.causes import find_warnings
 from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards
 from kubeproof.conformance.report.results import format_title
 from kubeproof.conformance.run.details.exploration import ExploredHazard
+from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.properties import format_property_counts, list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -29,6 +31,12 @@ _TEXTS = {
     Verdict.VIOLATED: ("{} is violated", "Run the same kubeproof command with --report FILE for the events that led to it."),
     Verdict.INVALID: ("The input cannot be checked", "Correct the file, line and field that the message names."),
     Verdict.UNKNOWN: ("{} was not checked", "Raise the limit, or supply the data, that the message names."),
+}
+_WARNING_RULE: dict[str, object] = {
+    "id": "manifests/warning",
+    "shortDescription": {"text": "A change may need a second look"},
+    "fullDescription": {"text": "A change takes something away, or relies on something that the manifests lack."},
+    "help": {"text": "It fails no check. `accept` silences it, and `forbid` makes it block."},
 }
 
 
@@ -40,6 +48,9 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     rules = [*{_make_rule_id(finding.result): _describe_rule(finding.result) for finding in failed}.values()]
     hazards = [(result, hazard) for result in results for hazard in list_reachable_hazards(result)]
     rules += {hazard.id: _describe_hazard_rule(hazard) for _, hazard in hazards}.values()
+    warnings = [*starmap(_describe_warning, find_warnings(results).items())]
+    if warnings:
+        rules.append(_WARNING_RULE)
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
         {
@@ -52,7 +63,7 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     ]
     run = {
         "tool": {"driver": driver},
-        "results": [*map(_describe_finding, failed), *starmap(_describe_hazard, hazards)],
+        "results": [*map(_describe_finding, failed), *starmap(_describe_hazard, hazards), *warnings],
         "properties": {"subjects": subjects},
     }
     file.write(json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2).encode())
@@ -82,6 +93,16 @@ def _describe_finding(finding: Annotation) -> dict[str, object]:
         "level": LEVELS[decide_ci_verdict(result)],
         "message": {"text": "\n".join([what, *finding.story])},
         "locations": [{"physicalLocation": location}],
+    }
+
+
+def _describe_warning(place: Place, result: Result) -> dict[str, object]:
+    path, line = locate_finding(result, place)
+    return {
+        "ruleId": _WARNING_RULE["id"],
+        "level": "warning",
+        "message": {"text": place.what},
+        "locations": [{"physicalLocation": {"artifactLocation": {"uri": _make_uri(path)}, "region": {"startLine": line}}}],
     }
 
 

@@ -27,7 +27,6 @@ from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.outages import format_failure
 from kubeproof.conformance.report.proofs import format_proof
 from kubeproof.conformance.report.results import format_check_result
-from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, hash_input
@@ -151,8 +150,8 @@ class Verification:
             check_entry = partial(check, settings, is_last=position == len(entries) - 1)
             for result in collect_results(settings.subject, check_entry, self.limits()):
                 yield _point_at_key(result, ("manifests", position))
-        if base and (comparison := base.describe()):
-            yield decide(Account(["compared_with_base"])).make_summary(BASE_SUBJECT, "manifests", message=comparison)
+        if base:
+            yield from base.report(BASE_SUBJECT, accepted)
 
     def _generate_failover_jobs(self, given: str | FailoverEntry) -> Iterator[Job]:
         entry = FailoverEntry([given]) if isinstance(given, str) else given

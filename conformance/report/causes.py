@@ -12,7 +12,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
+from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -80,6 +80,16 @@ def find_obstacles(results: Iterable[Result]) -> list[Obstacle]:
             summary = report_gap(result.subject, result.kind, gap, result.details, seconds=result.seconds)
             obstacles.setdefault(gap, Obstacle(summary, [])).results.append(result)
     return sorted(obstacles.values(), key=lambda obstacle: obstacle.summary.verdict is Verdict.UNKNOWN)
+
+
+def find_warnings(results: Iterable[Result]) -> dict[Place, Result]:
+    """Return each warning of some results once, with the first result that has it."""
+    warnings: dict[Place, Result] = {}
+    for result in results:
+        if isinstance(result.details, ManifestsDetails | BaseDetails):
+            for place in result.details.warnings:
+                warnings.setdefault(place, result)
+    return warnings
 
 
 def find_causes(results: Iterable[Result]) -> list[Cause]:

@@ -10,10 +10,10 @@ from __future__ import annotations
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 
-from kubeproof.conformance.report.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles
-from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_whole, set_layout, wrap
+from kubeproof.conformance.report.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_title, format_verdict, make_printable
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place, Suggestion
+from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, number_sentences
@@ -41,6 +41,9 @@ def format_manifests_result(
     `causes` and `obstacles` are those of all results that are printed together with this one.
     """
     details = result.details
+    if isinstance(details, BaseDetails):
+        title = f"{format_verdict(result.verdict)}  {result.subject}  ({format_coverage([result])})"
+        return [title, *format_comparison(result), *indent(gap.reason for gap in result.gaps)]
     if not isinstance(details, ManifestsDetails):  # the input could not be read
         return [f"{format_verdict(result.verdict)}  {make_printable(result.subject)}", INDENT + make_printable(result.message)]
     figures = f"{format_count(details.distinct, 'state')}, {result.seconds:.2f} s"
@@ -98,13 +101,46 @@ def _name_other(other: Result, result: Result) -> str:
     return other.get_details(ManifestsDetails).event if other.subject == result.subject else format_title(other)
 
 
-def format_closing_notes(results: Sequence[Result]) -> list[str]:
+def format_coverage(results: Sequence[Result]) -> str:
+    """Return how many of the changed applications were checked, or "" without a base."""
+    for result in results:
+        if isinstance(details := result.details, BaseDetails):
+            return (
+                f"{details.applications_checked} of {format_count(details.applications_changed, 'changed application')} checked"
+            )
+    return ""
+
+
+def format_comparison(result: Result) -> list[str]:
+    """Return what differs from the base, and what of that was not checked."""
+    unchecked = [f"not checked: {text}" for text in result.get_details(BaseDetails).not_modelled]
+    return indent([*result.message.split("; "), *keep_first(unchecked, REMARKS_MAX, "more unchecked change")])
+
+
+def list_warnings(results: Sequence[Result]) -> list[str]:
+    """Return a line for each warning."""
+    return [make_printable(_format_place(place) if place.line else place.what) for place in find_warnings(results)]
+
+
+def _format_warnings(results: Sequence[Result]) -> list[str]:
+    """Return the one list of all warnings, of which `--verbose` unfolds the rest."""
+    lines = [f"  - {text}" for text in list_warnings(results)]
+    return ["Warnings:", *keep_first(lines, REMARKS_MAX, "more warning")] if lines else []
+
+
+def _list_plain_notes(event: ManifestsDetails) -> list[str]:
+    """Return the notes without the warnings, which are the last ones."""
+    return event.notes[: len(event.notes) - len(event.warnings)]
+
+
+def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True) -> list[str]:
     """Return what follows the verdicts of all events: what was not checked, notes, assumptions, and what is not modelled."""
     releases = _collect_remarks(results, lambda event: [f"Kubernetes {event.release} (--release)"] if event.release else [])
     assumptions = _collect_remarks(results, lambda event: event.assumptions_made)
     return [
+        *(_format_warnings(results) if has_warnings else ()),
         *_format_remarks("Not checked", _collect_remarks(results, _explain_unchecked), "more unchecked property"),
-        *_format_remarks("Notes", _collect_remarks(results, lambda event: event.notes), "more note"),
+        *_format_remarks("Notes", _collect_remarks(results, _list_plain_notes), "more note"),
         *_format_remarks("Assumptions", assumptions + releases, "more assumption"),
         *_format_remarks("Not modelled", _collect_remarks(results, lambda event: event.not_modelled), "more unmodelled part"),
     ]

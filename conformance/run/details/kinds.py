@@ -11,7 +11,7 @@ from kubeproof.conformance.run.details.campaign import CampaignDetails, Componen
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
 from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
 from kubeproof.conformance.run.details.raft import ComparisonDetails, InteractionDetails
@@ -24,7 +24,7 @@ from kubeproof.conformance.run.verdict import Details
 KINDS: Mapping[str, tuple[type[Details], ...]] = {
     "check": (CheckDetails,),
     "exploration": (ExplorationDetails,),
-    "manifests": (ManifestsDetails,),
+    "manifests": (ManifestsDetails, BaseDetails),
     "operator": (CampaignDetails,),
     "conform": (ComponentDetails, StoreDetails, ApiServerDetails),
     "proof": (ProofDetails,),

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.details.evidence import EvidenceDetails, PropertyViolation
+from kubeproof.conformance.run.verdict import Details
 
 
 class Place(Struct, frozen=True):
@@ -148,12 +149,27 @@ class ManifestsDetails(EvidenceDetails):
     """The chart, if one was rendered."""
     notes: list[str] = field(default_factory=list)
     """Findings that are no violations."""
+    warnings: list[Place] = field(default_factory=list)
+    """The notes that CI shows at their lines, such as what a change takes away. `what` is the text."""
     assumptions_made: list[str] = field(default_factory=list)
     """What was assumed where the manifests do not decide."""
     not_modelled: list[str] = field(default_factory=list)
     """What the input has, but the search does not consider."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+
+
+class BaseDetails(Details):
+    """The result `--base`, which says how much of a pull request was checked."""
+
+    applications_changed: int = 0
+    """The number of applications that differ from the base."""
+    applications_checked: int = 0
+    """How many of them were checked."""
+    not_modelled: list[str] = field(default_factory=list)
+    """The changed applications and objects that were not checked, each with the reason."""
+    warnings: list[Place] = field(default_factory=list)
+    """The removed applications. `what` is the text."""
 
 
 def collect_suggestions(violations: Iterable[ManifestViolation]) -> list[Suggestion]:

@@ -2,7 +2,7 @@
 
 One folder of plain manifests, or one Kustomization of Flux, may have hundreds of workloads. On nodes with capacity for all pods,
 workloads meet only through selectors, volumes and host ports. What no chain of those links to a changed object, or to one that
-names it or is named by it, behaves as in the base. Unlike `cluster.groups`, this reads objects that nothing has validated, so
+names it, behaves as in the base. Unlike `cluster.groups`, this reads objects that nothing has validated, so
 any doubt makes a link.
 """
 
@@ -20,9 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import li
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.manifests.cluster import needs
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
-from kubeproof.conformance.systems.kubernetes.manifests.fields.addresses import HOST
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import list_backends
-from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 GATEWAY_ROUTES = ("HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute", "UDPRoute")
@@ -99,27 +97,10 @@ def find_unaffected(old: Sequence[Manifest], new: Sequence[Manifest], namespace:
 
 
 def _find_named(objects: Sequence[tuple[Ref, Json]], changed: set[Ref]) -> set[Ref]:
-    """Return the objects that read changed settings or address a changed Service, and the Services that a change addresses."""
-    texts: dict[Ref, str] = {}
-    for ref, value in objects:
-        texts[ref] = texts.get(ref, "") + json.dumps(value).replace("\\n", " ")
-    words = {ref: {*NAME.findall(text)} for ref, text in texts.items()}
-
-    def find_naming(named: Iterable[Ref]) -> set[Ref]:
-        names = [{*NAME.findall(ref.name)} for ref in named]
-        return {ref for ref, own in words.items() if any(name <= own for name in names)}
-
-    clients = find_naming(ref for ref in changed if ref.kind == "Service")
-    readers = find_naming(ref for ref in changed | clients if ref.kind in SETTINGS)
-    mentioned = {word for ref in changed for word in words[ref]}
-    read = changed | {ref for ref in texts if ref.kind in SETTINGS and {*NAME.findall(ref.name)} <= mentioned}
-    mentioned = {word for ref in read for word in words[ref]}
-    services = [ref for ref in texts if ref.kind == "Service"]
-    addresses = [found for ref in read for found in HOST.finditer(texts[ref])]
-    hosts = {found["host"].partition(".")[0] for found in addresses if found["marker"] or found["port"] or ".svc" in found[0]}
-    misspelt = hosts - {ref.name for ref in services}
-    servers = {ref for ref in services if ref.name in mentioned or any(are_similar(host, ref.name) for host in misspelt)}
-    return clients | readers | servers
+    """Return the objects that may name a changed ConfigMap or Secret."""
+    names = [{*NAME.findall(ref.name)} for ref in changed if ref.kind in SETTINGS]
+    words = [(ref, {*NAME.findall(json.dumps(value))}) for ref, value in objects]
+    return {ref for ref, own in words if any(name <= own for name in names)}
 
 
 def _find_witnesses(objects: Sequence[tuple[Ref, Json]], changed: set[Ref]) -> set[Ref]:
@@ -143,6 +124,8 @@ def _read_links(ref: Ref, value: Json, backends: Iterable[Ref]) -> _Links:
         if name in ("selector", "labelSelector"):
             labels = get_mapping(part) if ref.kind == "Service" else get_mapping(part, "matchLabels")
             selectors.append({key: text for key, text in labels.items() if not key.endswith(ADDED_LABELS)})
+        elif name == "nodePort":
+            shared.add(f"node port {part}")
         elif name in ("scaleTargetRef", "targetRef", "workloadRef"):
             shared.add((ref.namespace, str(get_mapping(part).get("name"))))
     if names & {"hostPort", "hostNetwork"}:

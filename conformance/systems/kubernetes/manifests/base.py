@@ -8,8 +8,7 @@ One that cannot be rendered counts as unchanged if all its files and its owner a
 from __future__ import annotations
 
 import os
-import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import chdir, suppress
 from dataclasses import replace
 from difflib import SequenceMatcher
@@ -18,10 +17,13 @@ from typing import NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.manifests import BaseDetails, Place
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import find_checkout
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
@@ -30,24 +32,21 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import Versions, discover, name_some
-from kubeproof.conformance.systems.kubernetes.manifests.reading import POLICY_KINDS, Inputs, NoWorkload
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import is_accepted
+from kubeproof.conformance.systems.kubernetes.manifests.moved import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
-Reader = Callable[[Application, Application | None], Inputs]
 SCHEDULES = ("interval", "retryInterval", "timeout", "dependsOn", "healthChecks", "project", "syncPolicy", "ignoreDifferences")
 """The fields of owners and sources that say when and how manifests are applied, but not which."""
-PLACES = re.compile(r"(?<![\w.])(?:\.\./|/)[^\s'\"]*/|:\d+|line \d+")
-"""The folders and lines in a message, which differ between the two sides even for the same error."""
 
 
-class _Rendering(NamedTuple):
+class Rendering(NamedTuple):
     """An application that no longer needs its files."""
 
     application: Application
@@ -67,11 +66,17 @@ class Base:
         self._working_directory = Path.cwd()
         self._checkout = find_checkout(Path())
         self._store = ChartStore([*dict.fromkeys(name for entry in current for name in entry.charts)])
-        self._rendered: dict[str, list[_Rendering]] = {}
+        self._rendered: dict[str, list[Rendering]] = {}
         self._paired: set[int] = set()
-        self._unchanged: list[_Rendering] = []
+        self._unchanged: list[Rendering] = []
         self._changed: list[str] = []
-        self._unexplored: list[str] = []
+        self._forbids_removal = any(WITHDRAWN in entry.forbid for entry in current)
+        self.checked: list[str] = []
+        """The changed applications that were checked."""
+        self.unchecked: list[str] = []
+        """The changed applications and objects that neither side can check, each with the reason."""
+        self.gaps: list[Gap] = []
+        """The gaps that belong to no application."""
         self._undeployed: list[str] = []
 
     def find_changed(self, settings: Settings, limits: Limits, *, has_invariants: bool) -> Versions:
@@ -81,14 +86,21 @@ class Base:
         entries = [settings] if settings in self._former else self._dropped
         candidates = [old for entry in entries for old in self._render_entry(entry, limits)]
         versions: Versions = []
-        awaited = {ref for old in candidates for ref in old.application.absent_dependencies}
-        for found in _keep_lent_objects(applications, candidates):
-            application = replace(found, refusals=(*found.refusals, *_find_absent(found, awaited)))
-            new = _render(application, settings, limits)
+        renderings = [render_application(application, settings, limits) for application in applications]
+        former = [old.application for old in candidates]
+        moves = Moves(former, [new.application for new in renderings])
+        for found, rendering in zip(applications, renderings, strict=True):
             # An entry that the pull request adds may name what the base has deployed already.
-            old = _match(new, candidates, names) or _match(new, self._render_entry(settings, limits), names)
+            old = _match(rendering, candidates, names) or _match(rendering, self._render_entry(settings, limits), names)
             self._paired.add(id(old))
-            if (old and old.content == new.content) or (not settings.command and self._has_surfaced(application, old)):
+            refusals = tuple(_list_new_refusals(found, old.application if old else None, former))
+            staying = tuple(moves.list_staying(rendering.application, old.application)) if old else ()
+            application = replace(found, refusals=refusals, neighbours=(*found.neighbours, *staying))
+            new = rendering._replace(application=replace(rendering.application, refusals=refusals))
+            if staying and not new.application.error:
+                new = render_application(application, settings, limits)
+            is_same = old and old.content == new.content and not refusals
+            if is_same or (not settings.command and self._has_surfaced(application, old)):
                 self._unchanged.append(new)
                 continue
             self._changed.append(application.name)
@@ -103,40 +115,46 @@ class Base:
                 self._undeployed.append(name)
         return versions
 
-    def note_unexplored(self, application: Application) -> None:
-        """Record that a changed application gets no result."""
-        self._unexplored.append(application.name)
-
-    def describe(self) -> str:
-        """Return what the comparison has found, and what was therefore not explored; "" if nothing was compared."""
-        if not (self._changed or self._unchanged):
-            return ""
-        total = format_count(len(self._changed) + len(self._unchanged), "application")
-        parts = [f"{len(self._changed)} of {total} changed since {self.ref}"]
-        if explored := [name for name in self._changed if name not in self._unexplored]:
-            parts[0] += f": {name_some(explored)}"
-        if self._unexplored:
-            parts.append(f"changed, but not in a workload, or accepted as {LEFT_OUT}: {name_some(self._unexplored)}")
-        if self._unchanged:
-            parts.append("unchanged ones are not explored")
-        if count := sum(bool(each.application.error) for each in self._unchanged):
-            parts[-1] += f", and {count} of them cannot be rendered"
+    def report(self, subject: str, accepted: Sequence[Acceptance]) -> Iterator[Result]:
+        """Yield the result of the comparison, if anything was compared."""
+        if not (self._changed or self._unchanged or self.gaps):
+            return
         present = {*self._changed, *[each.application.name for each in self._unchanged]}
-        unpaired = [old.application.name for found in self._rendered.values() for old in found if id(old) not in self._paired]
-        if removed := [name for name in dict.fromkeys(unpaired) if name not in present]:
-            parts.append(f"removed: {name_some(removed)}")
-        if self._undeployed:
-            parts.append(f"changed, but not deployed by Flux or Argo CD: {name_some(self._undeployed)}")
-        return "; ".join(parts)
+        unpaired = [old.application for found in self._rendered.values() for old in found if id(old) not in self._paired]
+        removed = {old.name: old for old in unpaired if old.name not in present and not old.part_of}
+        account = Account(["compared_with_base"], gaps=[*self.gaps])
+        details = BaseDetails(len(self._changed), len(self.checked), self.unchecked)
+        for name, old in removed.items():
+            if is_accepted(old, WITHDRAWN, accepted):
+                continue
+            warning = Place(f"the change removes the application {name}", old.owner.origin.file if old.owner else name, None)
+            if self._forbids_removal:
+                account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. If that is intended, accept `{WITHDRAWN}`"))
+            else:
+                details.warnings.append(warning)
+        yield decide(account).make_summary(subject, "manifests", details, message="; ".join(self._describe([*removed])))
 
-    def _has_surfaced(self, application: Application, old: _Rendering | None) -> bool:
+    def _describe(self, removed: Sequence[str]) -> Iterator[str]:
+        total = format_count(len(self._changed) + len(self._unchanged), "application")
+        names = f": {name_some(self._changed)}" if self._changed else ""
+        yield f"{len(self._changed)} of {total} changed since {self.ref}{names}"
+        if count := sum(bool(each.application.error) for each in self._unchanged):
+            yield f"unchanged ones are not explored, and {count} of them cannot be rendered"
+        elif self._unchanged:
+            yield "unchanged ones are not explored"
+        if removed:
+            yield f"removed: {name_some(removed)}"
+        if self._undeployed:
+            yield f"changed, but not deployed by Flux or Argo CD: {name_some(self._undeployed)}"
+
+    def _has_surfaced(self, application: Application, old: Rendering | None) -> bool:
         """Whether an unchanged chart or overlay is only now an application by itself, as when its owner is broken or removed."""
         if application.owner or application.neighbours or application.files or (old and not old.application.owner):
             return False
         sources = application.list_sources()
         return digest_files(sources) == digest_files(self.folder / path for path in sources)
 
-    def _render_entry(self, settings: Settings, limits: Limits) -> list[_Rendering]:
+    def _render_entry(self, settings: Settings, limits: Limits) -> list[Rendering]:
         """Return the applications of an entry at the base, where its files may not exist yet."""
         key = repr(settings)
         if key not in self._rendered:
@@ -145,7 +163,7 @@ class Base:
                 entry = msgspec.structs.replace(
                     settings, files=self._translate(settings.files), values=self._translate(settings.values)
                 )
-                found = [_render(each, entry, limits) for each in discover(entry, limits, self._store, self._checkout)]
+                found = [render_application(each, entry, limits) for each in discover(entry, limits, self._store, self._checkout)]
             self._rendered[key] = found
         return self._rendered[key]
 
@@ -162,80 +180,25 @@ class Base:
         return translated
 
 
-def read_change(read: Reader, new: Application, old: Application) -> Inputs:
-    """Read an application with its base, so that the change is not blamed for an error that it repairs or inherits.
-
-    Raises NoWorkload if there is nothing to check, Unavailable if the change cannot be checked, InvalidInput and LimitReached.
-    """
-    try:
-        return read(new, old)
-    except NoWorkload as error:
-        if _select_decisive(new) == _select_decisive(old):
-            raise NoWorkload(*error.args) from None
-        raise
-    except NotReplaced:
-        raise
-    except InvalidInput:
-        former = _find_error(read, old)
-        if former is None:
-            raise
-    try:
-        alone = read(new, None)
-    except InvalidInput as error:
-        where, line, problem = error.args
-        if isinstance(error, Unavailable) or PLACES.sub("", problem) != PLACES.sub("", former.args[2]):
-            raise
-        raise Unavailable(where, line, f"the change is not checked, for an error that the base has, too: {problem}") from None
-    if isinstance(former, Unavailable):
-        where, line, problem = former.args
-        raise Unavailable(where, line, f"the change is not checked, since in the base {problem}")
-    return replace(alone, notes=(f"it is checked as a new application, since its base is unusable: {former}", *alone.notes))
-
-
-def _find_error(read: Reader, application: Application) -> InvalidInput | None:
-    try:
-        read(application, None)
-    except InvalidInput as error:
-        return error
-    return None
-
-
-def _select_decisive(application: Application) -> object:
-    """Return what makes an application without explorable workloads `unknown`: its owners of pods, and what selects those."""
-    if application.manifests is None or application.files:
-        return object()
-    values = [each.value for each in sorted([*application.manifests, *application.neighbours], key=refer_to)]
-    return application.namespace, [value for value in values if has_pods(value) or value["kind"] in (*POLICY_KINDS, "Service")]
-
-
-def _keep_lent_objects(applications: Sequence[Application], former: Sequence[_Rendering]) -> Iterator[Application]:
-    """Yield the applications with what they had from others that no longer render. A failed sync prunes nothing."""
-    broken = {application.name for application in applications if application.error}
-    by_name = {old.application.name: old.application for old in former}
-    for application in applications:
-        old = by_name.get(application.name)
-        manifests = (old.manifests or ()) if old else ()
-        lent = [manifest for manifest in manifests if manifest.origin.lender in broken]
-        if lent:
-            present = {
-                refer_to(manifest, application.namespace)
-                for manifest in (*application.neighbours, *(application.manifests or ()))
-            }
-            lent = [manifest for manifest in lent if refer_to(manifest, application.namespace) not in present]
-        yield replace(application, neighbours=(*application.neighbours, *lent))
-
-
-def _find_absent(application: Application, awaited: Collection[Ref]) -> Iterator[Refusal]:
-    """Yield a refusal for each absent object that an application needs, unless the base has `awaited` that already."""
-    owner = application.owner
-    for ref in application.absent_dependencies:
-        if owner and ref not in awaited:
+def _list_new_refusals(new: Application, old: Application | None, former: Sequence[Application]) -> Iterator[Refusal]:
+    """Yield the refusals that the base lacks, and one for each absent object that none of its applications has needed."""
+    for refusal in new.refusals:
+        witnesses = former if refusal.is_of_cluster else filter(None, [old])
+        if all(refusal.cause != known.cause for witness in witnesses for known in witness.refusals):
+            yield refusal
+    owner = new.owner
+    for ref in new.absent_dependencies:
+        # The namespace of a new application may have been prepared by hand. It is among the assumptions.
+        if any(ref in other.absent_dependencies for other in former) or (old is None and ref.kind == "Namespace"):
+            continue
+        if owner:
             problem = f"it needs {ref}, which the repository does not deploy; correct that name, add the object"
             named = next((keys for keys, value in walk(owner.value["spec"]) if value == ref.name), ())
             yield Refusal(ref, owner.origin.file, owner.origin.find_line("spec", *named), problem)
 
 
-def _render(application: Application, settings: Settings, limits: Limits) -> _Rendering:
+def render_application(application: Application, settings: Settings, limits: Limits) -> Rendering:
+    """Render an application. If that fails, it gets the error. Raises LimitReached."""
     namespace = application.namespace or settings.namespace
     try:
         printed = [run_command(settings.command, limits)] if settings.command else []
@@ -243,20 +206,20 @@ def _render(application: Application, settings: Settings, limits: Limits) -> _Re
     except InvalidInput as error:
         sources = application.list_sources()
         essence = [*map(_select_essence, application.definition)]
-        content: object = type(error), digest_files(sources), essence, application.absent_dependencies
+        content: object = type(error), digest_files(sources), essence
         if settings.command or not all(map(os.path.exists, application.files)):
             content = object()  # Nothing tells what it would have read.
-        return _Rendering(replace(application, error=error), content)
+        return Rendering(replace(application, error=error), content)
     values = [manifest.value for manifest in sorted(manifests, key=refer_to)]
     workloads = frozenset(refer_to(manifest, namespace) for manifest in manifests if has_pods(manifest.value))
     sources = [*application.sources, *map(Path, application.files), *[Path(each.origin.file) for each in application.neighbours]]
     rendered = replace(application, manifests=manifests, files=(), neighbours=(), sources=tuple(sources))
-    return _Rendering(rendered, (namespace, _describe_target(application), values), workloads)
+    return Rendering(rendered, (namespace, _describe_target(application), values), workloads)
 
 
 def _describe_target(application: Application) -> object:
     """Return whether, where and how the objects of an application are applied."""
-    return application.namespace, application.deployer, application.unscaled, [refusal.cause for refusal in application.refusals]
+    return application.namespace, application.deployer, application.unscaled
 
 
 def _omit_unaffected(new: Application, old: Application) -> tuple[Application, Application]:
@@ -278,17 +241,19 @@ def _select_essence(manifest: Manifest) -> object:
     return refer_to(manifest), spec, manifest.value.get("data"), manifest.value.get("stringData")
 
 
-def _match(new: _Rendering, candidates: Sequence[_Rendering], names: set[str]) -> _Rendering | None:
+def _match(new: Rendering, candidates: Sequence[Rendering], names: set[str]) -> Rendering | None:
     """Return the application with the same name; or else one that has been moved or renamed, which its workloads tell."""
     name = new.application.name
     fitting = [old for old in candidates if name and old.application.name == name]
     if not fitting and new.application.owner:  # It may be a second definition of an owner.
         fitting = [old for old in candidates if old.application.name == name.rpartition(" #")[0]]
+    if not fitting and new.application.part_of:  # The base may have rendered what is now a remote part.
+        fitting = [old for old in candidates if old.application.name == new.application.part_of]
     if not fitting:
         vanished = [old for old in candidates if not name or old.application.name not in names]
         fitting = [old for old in vanished if old.workloads & new.workloads or old.content == new.content]
 
-    def rank(old: _Rendering) -> tuple[int, float]:
+    def rank(old: Rendering) -> tuple[int, float]:
         return len(old.workloads & new.workloads), SequenceMatcher(None, old.application.name, name).ratio()
 
     return max(fitting, key=rank, default=None)

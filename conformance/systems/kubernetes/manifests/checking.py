@@ -18,16 +18,17 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.decision import Account, decide, report_gap
+from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import read_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
@@ -39,13 +40,18 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     PSEUDO_PROPERTIES,
     Acceptance,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.base import Base, read_change
+from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests, report_unrendered
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import report_application, report_refusals
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import (
+    describe,
+    is_accepted,
+    report_application,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.old_errors import read_change
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import (
@@ -56,6 +62,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import (
     OnlyPolicies,
     read_inputs,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJECTS_ACCEPTED, make_fact
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
@@ -94,9 +101,9 @@ def check_applications(
     if settings.only_new and not (settings.deployed or base):
         raise InvalidInput("--only-new", None, "expected the deployed version to compare with: give it with --from")
     for hazard in settings.forbid:
-        if hazard not in HAZARDS:
-            raise InvalidInput("--forbid", None, explain_unknown_value(hazard, HAZARDS))
-    names = [*PROPERTIES, *WIRING, *HAZARDS]
+        if hazard not in (*HAZARDS, *PSEUDO_PROPERTIES):
+            raise InvalidInput("--forbid", None, explain_unknown_value(hazard, [*HAZARDS, *PSEUDO_PROPERTIES]))
+    names = [*PROPERTIES, *WIRING, *HAZARDS, *FACTS]
     for invariant in invariants:
         if invariant.name in names:
             raise invariant.make_error("expected another name: a property has this one already")
@@ -133,10 +140,10 @@ def check_applications(
             results.append(report_gap(subject, KIND, Gap(GapKind.UNCHECKED, message)))
         except NoWorkload:
             empty.append(subject)
-            if base:
-                base.note_unexplored(application)
         except InvalidInput as error:
             results.append(error.make_result(subject, KIND))
+            if base:
+                base.checked.append(subject)
     if base:
         return results
     if not results:
@@ -163,27 +170,34 @@ def _check_application(
     base: Base | None,
 ) -> list[Result]:
     started = time.perf_counter()
-    refusals = [*report_refusals(application, accepted)]
+    forbidden = settings.forbid if base else [*settings.forbid, LEFT_OUT]
+
+    def read(settings: Settings, new: Application, old: Application | None) -> Inputs:
+        return read_application(settings, limits, invariants, accepted, new, old, needs_workload=base is None)
+
     try:
-        read = partial(read_application, settings, limits, invariants, accepted)
-        inputs = read_change(read, application, old) if base and old else read(application, old)
-    except Unavailable as error:
-        if gaps := [*refusals, *report_application(application, GapKind.UNREAD, error, accepted)]:
-            return [_report_unexplored(subject, gaps)]
-        raise NoWorkload(*error.args) from None
+        inputs = read_change(read, settings, limits, application, old) if base and old else read(settings, application, old)
+    except (Unavailable, NoWorkload) as error:
+        gaps = [error.gap] if isinstance(error, OnlyLeftOut) else []
+        if isinstance(error, Incomplete) or (isinstance(error, Unavailable) and LEFT_OUT in forbidden):
+            gaps += report_application(application, error, accepted)
+        if base and not gaps:
+            base.unchecked.append(f"{subject}: {error}")
+        if results := report_unrendered(
+            subject, _add_refusals(Inputs((), accepted=tuple(accepted), gaps=tuple(gaps)), application, accepted)
+        ):
+            return results
+        raise error if isinstance(error, NoWorkload) else NoWorkload(*error.args) from None
     except LimitReached as limit:
         return [_report_limit(subject, limit, started)]
-    except OnlyLeftOut as error:
-        return [_report_unexplored(subject, [*refusals, error.gap])]
-    except NoWorkload:
-        if refusals:
-            return [_report_unexplored(subject, refusals)]
-        raise
     except InvalidInput as error:
         raise _advise_values(application, error) from None
+    inputs = _add_refusals(replace(inputs, forbidden=forbidden), application, accepted)
     for acceptance in inputs.accepted:
         # A misspelt name would otherwise silently accept nothing.
-        _require_known(acceptance, [*PROPERTIES, *WIRING, *HAZARDS, *PSEUDO_PROPERTIES, *[each.name for each in invariants]])
+        _require_known(
+            acceptance, [*PROPERTIES, *WIRING, *HAZARDS, *FACTS, *PSEUDO_PROPERTIES, *[each.name for each in invariants]]
+        )
     if out is not None:
         try:
             Path(out).mkdir(parents=True, exist_ok=True)
@@ -199,7 +213,7 @@ def _check_application(
         seed=settings.seed,
         release=read_release(settings.release),
         change=inputs.change,
-        forbidden=tuple(dict.fromkeys(settings.forbid)),
+        forbidden=tuple(name for name in dict.fromkeys(settings.forbid) if name in HAZARDS),
         deployer=inputs.deployer,
         has_invented_nodes=inputs.has_invented_nodes,
     )
@@ -208,7 +222,7 @@ def _check_application(
     try:
         results = check_manifests(
             subject,
-            replace(inputs, gaps=tuple(refusals)),
+            inputs,
             problem,
             events,
             limits,
@@ -225,7 +239,38 @@ def _check_application(
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
-    return point_at_changes(results, inputs, base.folder if base else None)
+    results = point_at_changes(results, inputs, base.folder if base else None)
+    return _count_coverage(base, subject, inputs, results) if base else results
+
+
+def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[Acceptance]) -> Inputs:
+    """Add the deployer's refusals as facts and gaps, unless the user accepts this very application. Raises InvalidInput."""
+    # A pattern is written for what cannot be rendered, such as remote charts, and must not let a broken sync pass.
+    if not application.refusals or is_accepted(application, LEFT_OUT, [entry for entry in accepted if entry.name]):
+        return inputs
+    risks = [*inputs.risks]
+    gaps = [*inputs.gaps]
+    for refusal in application.refusals:
+        if refusal.is_certain:
+            ref = refer_to(application.owner) if application.owner else refusal.cause
+            location = Location(refusal.file, refusal.line or 1)
+            fact = make_fact(OBJECTS_ACCEPTED, ref, location, refusal.problem, "refused", refusal.cause)
+            risks.append(fact._replace(accepted_as=OBJECTS_ACCEPTED))
+        else:
+            gaps += report_application(application, InvalidInput(refusal.file, refusal.line, refusal.problem), ())
+    return replace(inputs, risks=tuple(risks), gaps=tuple(gaps))
+
+
+def _count_coverage(base: Base, subject: str, inputs: Inputs, results: list[Result]) -> list[Result]:
+    """Tell the base what was checked of an application, and return its results. If that is no changed object, none holds."""
+    owners = [owner for owner in inputs.left_out if owner.ref in inputs.changed]
+    base.unchecked += [f"{subject}: {describe(owner)}" for owner in owners]
+    if owners and {*inputs.changed} <= {owner.ref for owner in owners if not owner.events}:
+        results = [result for result in results if not result]
+    verdicts = {result.verdict for result in results}
+    if Verdict.VIOLATED in verdicts or verdicts == {Verdict.HOLDS}:
+        base.checked.append(subject)
+    return results
 
 
 def _create_finder(
@@ -264,10 +309,6 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
     return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")
 
 
-def _report_unexplored(subject: str, gaps: list[Gap]) -> Result:
-    return decide(Account(gaps=gaps)).make_summary(subject, KIND)
-
-
 def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:
     return report_gap(subject, KIND, Gap(GapKind.LIMIT, str(limit)), seconds=time.perf_counter() - started)
 
@@ -280,6 +321,8 @@ def read_application(
     application: Application,
     old: Application | None,
     values: Mapping[str, Any] | None = None,
+    *,
+    needs_workload: bool = True,
 ) -> Inputs:
     """Render and read an application. A chart gets these further values. Raises InvalidInput and LimitReached."""
     printed: list[Printed] = [run_command(settings.command, limits)] if settings.command else []
@@ -295,6 +338,7 @@ def read_application(
         kinds=settings.kinds,
         deployer=application.deployer,
         unscaled=application.unscaled,
+        needs_workload=needs_workload,
         formerly_unscaled=old.unscaled if old else (),
         release=read_release(settings.release),
     )

@@ -1,8 +1,8 @@
-"""Reports the owners of pods that could not be explored, and the applications that are not rendered or not applied.
+"""Reports the owners of pods that could not be explored, and the applications that are not rendered.
 
 A custom resource may create pods through an operator that kubeproof does not know, or that a built-in workload (its *stand-in*)
 imitates only roughly. A pass would then be a false guarantee. So each event that depends on it gets a gap, which
-tells the user how to accept the omission (`accepted`).
+tells the user how to accept the omission (`accepted`). In a pull request, it is only named as not checked.
 """
 
 from __future__ import annotations
@@ -47,26 +47,23 @@ def report_left_out(left_out: Sequence[LeftOut]) -> Gap:
     return Gap(GapKind.UNREAD, reason, place=next(iter(places), None))
 
 
-def report_refusals(application: Application, accepted: Sequence[Acceptance]) -> Iterator[Gap]:
-    """Yield a gap for each refusal by the deployer, unless the user accepts this very application. Raises InvalidInput."""
-    # A pattern is written for what cannot be rendered, such as remote charts, and must not let a broken sync pass.
-    named = [acceptance for acceptance in accepted if acceptance.name]
-    for _, file, line, problem, *_ in application.refusals:
-        yield from report_application(application, GapKind.UNSETTLED, InvalidInput(file, line, problem), named)
+def is_accepted(application: Application, name: str, accepted: Sequence[Acceptance]) -> bool:
+    """Whether the user accepts a pseudo property for a whole application. Raises InvalidInput."""
+    refs = []
+    if owner := application.owner:
+        refs.append(refer_to(owner))
+        accepted = [*accepted, *read_annotations(refs[0], owner.origin, owner.metadata.get("annotations"))]
+    return any(acceptance.covers(name, "", refs) for acceptance in accepted)
 
 
-def report_application(
-    application: Application, kind: GapKind, error: InvalidInput, accepted: Sequence[Acceptance]
-) -> Iterator[Gap]:
+def report_application(application: Application, error: InvalidInput, accepted: Sequence[Acceptance]) -> Iterator[Gap]:
     """Yield the gap for an error of a whole application, unless the user accepts that for its owner. Raises InvalidInput."""
     reason = str(error)
     if owner := application.owner:
-        ref = refer_to(owner)
-        accepted = [*accepted, *read_annotations(ref, owner.origin, owner.metadata.get("annotations"))]
-        if any(acceptance.covers(LEFT_OUT, "", [ref]) for acceptance in accepted):
+        if is_accepted(application, LEFT_OUT, accepted):
             return
-        reason += f", or accept `{LEFT_OUT}` for {ref.kind.lower()}/{ref.name}"
-    yield Gap(kind, reason, place=(error.args[0], error.line))
+        reason += f", or accept `{LEFT_OUT}` for {refer_to(owner).kind.lower()}/{owner.name}"
+    yield Gap(GapKind.UNREAD, reason, place=(error.args[0], error.line))
 
 
 def describe(left_out: LeftOut) -> str:

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn, expand
+from kubeproof.conformance.systems.kubernetes.inputs.custom import Expansion, LeftOut, StandIn, expand
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
@@ -30,7 +30,13 @@ from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revi
 from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import EXTERNAL, Acceptance, parse_annotated, read_annotations
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
+    EXTERNAL,
+    LEFT_OUT,
+    Acceptance,
+    parse_annotated,
+    read_annotations,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     find_demanding,
@@ -99,8 +105,15 @@ class Inputs:
     inherited: Collection[Hashable] = ()
     """The keys of the risks, and the owners that are left out, which the deployed version has equally."""
     has_invented_nodes: bool = False
+    has_workloads: bool = True
+    changed: Collection[Ref] = ()
+    """The objects that are written otherwise than in the deployed version."""
+    lost: Collection[Ref] = ()
+    """The owners that are left out, although their pods are explored in the deployed version."""
     gaps: tuple[Gap, ...] = ()
     """The gaps that all events have."""
+    forbidden: Collection[str] = (LEFT_OUT,)
+    """The pseudo properties whose risks and omissions are gaps."""
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
@@ -124,6 +137,7 @@ def read_inputs(
     deployer: Deployer | None = None,
     unscaled: Collection[Ref] = (),
     formerly_unscaled: Collection[Ref] = (),
+    needs_workload: bool = True,
 ) -> Inputs:
     """Read manifests or a dump, and the `deployed` version if there is one. Raises InvalidInput and LimitReached.
 
@@ -134,24 +148,18 @@ def read_inputs(
         raise InvalidInput("-", None, "expected standard input only once")
     decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict, release)
     old_decoder = Decoder(decoder.resources, is_strict=False, release=release)
-    before = expand(old_decoder.decode_all(read_manifests(deployed, limits), namespace), old_decoder, kinds).objects
+    before = expand(old_decoder.decode_all(read_manifests(deployed, limits), namespace), old_decoder, kinds)
     expansion = expand(decoder.decode_all(read_manifests(paths, limits), namespace), decoder, kinds)
     deployer = deployer or _assume_deployer(decoder)
-    old = _assemble_version(add_hooks(before, old_decoder, deployer, namespace))
+    old = _assemble_version(add_hooks(before.objects, old_decoder, deployer, namespace))
     given = add_hooks(expansion.objects, decoder, deployer, namespace)
     new = _assemble_version(merge_workloads(old, given), filter(keeps_replicas, old))
     accepted = [*accepted]
     for ref, manifest in (*decoder.custom, *decoder.unread.items()):
         accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
-    if not any(find_pod_template(found.value) for found in new):
-        if unaccepted := find_unaccepted(expansion.left_out, accepted, ""):
-            raise OnlyLeftOut(str(paths[0]), report_left_out(unaccepted))
-        if expansion.left_out:
-            raise NoWorkload(str(paths[0]), None, "all its owners of pods are accepted as left_out: omit it from the check")
-        problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_describe_contents(new, decoder)}"
-        if any(found.kind.name in POLICY_KINDS for found in new):
-            raise OnlyPolicies(str(paths[0]), None, problem)
-        raise NoWorkload(str(paths[0]), None, problem)
+    has_workloads = any(find_pod_template(found.value) for found in new)
+    if needs_workload and not has_workloads:
+        raise _explain_no_workload(str(paths[0]), new, decoder, expansion.left_out, accepted)
     assumptions = [*decoder.remarks.values(), *[f"{found.owner} is explored as {found.ref}" for found in expansion.stand_ins]]
     has_nodes = any(found.kind.name == "Node" for found in (*new, *old))
     if has_nodes and any(nodes):
@@ -180,12 +188,15 @@ def read_inputs(
     require_updates(*versions, shared, limits, release)
     admission.validate([*shared, *kept, *new], release)
     left_out = [*expansion.left_out]
+    if not has_workloads:
+        policies = [found for found in new if found.kind.name in POLICY_KINDS]
+        left_out += [LeftOut(found.ref, found.origin, "its workloads are not in this application") for found in policies]
     if release is not MIXED:
         validate_unread(decoder, limits)
         left_out += find_unmodelled(decoder)
         left_out += find_unmodelled(old_decoder)
     limits.check()
-    if not has_nodes:
+    if has_workloads and not has_nodes:
         machines, sentences = generate_nodes(nodes, [*find_demanding(old, new)])
         shared = [*machines, *shared]
         assumptions = [*sentences, *assumptions]
@@ -204,15 +215,15 @@ def read_inputs(
     current = review(versions[0] if deployed else None, versions[1], deployer, decoder, is_external, unscaled)
     former = review(versions[0], versions[0], deployer, decoder, is_external, formerly_unscaled)
     assumptions += current.assumptions
-    unchanged = [
-        ref for ref, manifest in decoder.custom if ref in old_decoder.unread and old_decoder.unread[ref].value == manifest.value
-    ]
+    written = {ref: manifest.value for ref, manifest in decoder.given}
+    deployed_as = {ref: manifest.value for ref, manifest in old_decoder.given}
+    changed = {ref for ref in written | deployed_as if written.get(ref) != deployed_as.get(ref)}
     return Inputs(
         tuple(admission.strip_addresses(found.value) for found in objects),
         tuple(admission.strip_addresses(found.value) for found in (*shared, *old)) if deployed else None,
         {found.ref: found.origin for found in (*old, *new) if found.origin},
         (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new]), *_note_empty_selectors(objects)),
-        (*_list_omitted(decoder), *map(describe, left_out), *map(str, current.risks)),
+        (*_list_omitted(decoder), *map(describe, left_out)),
         tuple(accepted),
         change=current.change,
         former_change=former.change,
@@ -221,9 +232,35 @@ def read_inputs(
         notes=tuple(note_server_side_apply(*versions)),
         deployer=deployer,
         risks=current.risks,
-        inherited={*[risk.key for risk in former.risks], *unchanged},
+        inherited={*[risk.key for risk in former.risks], *(written.keys() - changed)},
         has_invented_nodes=not has_nodes,
+        has_workloads=has_workloads,
+        changed=changed,
+        lost=_find_lost(before, old_decoder, left_out, refs),
     )
+
+
+def _explain_no_workload(
+    where: str, objects: Sequence[Found], decoder: Decoder, left_out: Sequence[LeftOut], accepted: Sequence[Acceptance]
+) -> NoWorkload:
+    if unaccepted := find_unaccepted(left_out, accepted, ""):
+        return OnlyLeftOut(where, report_left_out(unaccepted))
+    if left_out:
+        return NoWorkload(where, None, "all its owners of pods are accepted as left_out: omit it from the check")
+    problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_describe_contents(objects, decoder)}"
+    if any(found.kind.name in POLICY_KINDS for found in objects):
+        return OnlyPolicies(where, None, problem)
+    return NoWorkload(where, None, problem)
+
+
+def _find_lost(before: Expansion, old_decoder: Decoder, left_out: Sequence[LeftOut], present: Collection[Ref]) -> set[Ref]:
+    """Return the owners that a change leaves out, and that were explored, or replace a workload of their name."""
+    known = {(owner.ref, owner.events) for owner in (*before.left_out, *find_unmodelled(old_decoder))}
+    workloads = {found.ref for found in before.objects if find_pod_template(found.value)}
+    explored = workloads | {stand_in.owner for stand_in in before.stand_ins}
+    replaced = {(ref.namespace, ref.name) for ref in workloads if ref not in present}
+    added = [owner.ref for owner in left_out if (owner.ref, owner.events) not in known and owner.ref.kind not in POLICY_KINDS]
+    return {ref for ref in added if ref in explored or (ref.namespace, ref.name) in replaced}
 
 
 def _assume_deployer(decoder: Decoder) -> Deployer:

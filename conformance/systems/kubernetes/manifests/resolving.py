@@ -4,8 +4,7 @@ Secrets come from operators, and accounts from other repositories, so such a nam
 
     a change turns a name that resolved into one that does not          missing: a violation
     the input has the ConfigMap or Secret, with other keys              missing: a violation
-    a change adds the name, or an unused object has a similar one       a risk: `unknown`
-    it is named after its workload, and usually comes with that         a risk: `unknown`
+    a change adds the name, or moves to a Secret from elsewhere         a warning
     none of these                                                       an assumption
 
 `changing` covers the objects that a change removes, and `ordering` those that come too late.
@@ -15,24 +14,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from difflib import get_close_matches
-from pathlib import Path
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference, find_scale_target
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import EXTERNAL
-from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, exists_everywhere, may_have, read_template
+from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, exists_everywhere, may_have
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_claims, is_pruned
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect, Risk, locate
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import AUTOSCALERS_ACTIVE, SCALABLE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 AUTOSCALER = "HorizontalPodAutoscaler"
-SHIPPED = ("ConfigMap", "ServiceAccount", "PersistentVolumeClaim")
-"""The kinds that usually come with the workload after which they are named. Secrets often do not."""
 DECLARE = f"If it comes from elsewhere, accept `{EXTERNAL}` for it"
 Needs = dict[Ref, list[Ref]]
 """The objects that each workload, autoscaler or claim names."""
@@ -53,9 +48,7 @@ def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref,
     resolution = Resolution([*_find_lacking_keys(new, old)])
     needs = _list_needs(new)
     former = _list_needs(old) if old else {}
-    used = {target for targets in needs.values() for target in targets}
     proven = {target for targets in former.values() for target in targets}
-    unused = [ref for ref in new.providers if ref not in used]
     for user, targets in needs.items():
         found = new.by_ref[user]
         for target in targets:
@@ -71,19 +64,14 @@ def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref,
                     )
             elif old and not is_first and target not in proven:
                 dropped = [ref for ref in former.get(user, ()) if ref not in targets and _is_alike(ref, target)]
+                # A Secret that is removed together with its use is no typo: an operator or a vault takes over.
+                dropped = [ref for ref in dropped if ref.kind != "Secret" or ref in new.providers]
                 if replaced := [ref for ref in dropped if ref in old.providers and ref.kind != "StorageClass"]:
                     message = f"the change replaces {replaced[0]} by {target}, which neither version has"
                     advice = f"correct the name, or add {target}. {DECLARE}"
                     resolution.missing.append(Missing(Reference(target), message, user=user, advice=advice))
                 else:
-                    resolution.risks.append(_make_risk(found, target, "the change starts to use it, and neither version has it"))
-            elif is_first and target not in proven and (similar := _find_similar(found, target, unused)):
-                where = f" in the namespace {similar.namespace}" if similar.namespace != target.namespace else ""
-                resolution.risks.append(_make_risk(found, target, f"the input has only the unused {similar}{where}"))
-            elif not old and target.kind in SHIPPED and are_similar(target.name, user.name):
-                resolution.risks.append(_make_risk(found, target, "it is named after the workload, but the input lacks it"))
-            elif not old and target.name == user.name and _has_template(found, target.kind):
-                resolution.risks.append(_make_risk(found, target, "the chart can make one, but does not with these values"))
+                    resolution.risks.append(_make_risk(found, target))
             elif target.kind in (*SOURCES, "ServiceAccount") and target not in resolution.assumed:
                 resolution.assumed.append(target)
     return resolution
@@ -95,14 +83,6 @@ def _has(version: AppVersion, ref: Ref) -> bool:
         if any(claim.name.rpartition("-")[0] == ref.name.rpartition("-")[0] for claim in made):
             return True
     return ref in version.providers or ref in version.by_ref or ref.kind == "Namespace" or exists_everywhere(ref)
-
-
-def _has_template(user: Found, kind: str) -> bool:
-    """Whether a chart has a template of a kind beside that of an object."""
-    if not (user.origin and user.origin.source and read_template(user.origin)):
-        return False
-    templates = filter(Path.is_file, Path(user.origin.file).parent.glob("*.y*ml"))
-    return any(f"kind: {kind}" in file.read_text(errors="replace").splitlines() for file in templates)
 
 
 def _list_needs(version: AppVersion) -> Needs:
@@ -138,37 +118,10 @@ def _is_alike(one: Ref, other: Ref) -> bool:
     return one.kind == other.kind or (one.kind in SCALABLE and other.kind in SCALABLE)
 
 
-def _find_similar(user: Found, target: Ref, unused: list[Ref]) -> Ref | None:
-    """Return an object that may be meant: with a typo, a prefix or a suffix in its name, or of another namespace or kind."""
-    for ref in unused:
-        if ref.name == target.name and {ref.kind, target.kind} == {*SOURCES}:
-            return ref
-        if not ref.name or not _is_alike(ref, target):
-            continue
-        # An account or an autoscaler is written for the workloads beside it, whatever their names.
-        if target.kind in ("ServiceAccount", *SCALABLE) or are_similar(ref.name, target.name):
-            return ref
-        is_templated = user.origin and user.origin.source
-        if is_templated and ref.namespace == target.namespace and have_same_ending(ref.name, target.name):
-            return ref
-    return None
-
-
-def are_similar(one: str, other: str) -> bool:
-    """Whether two names differ at most by a typo, or by whole words at their ends."""
-    return f"-{one}-" in f"-{other}-" or f"-{other}-" in f"-{one}-" or bool(get_close_matches(one, [other], cutoff=0.8))
-
-
-def have_same_ending(one: str, other: str) -> bool:
-    """Whether two names end in the same word, as those do that templates derive from different names of a release."""
-    return one.rpartition("-")[2] == other.rpartition("-")[2]
-
-
-def _make_risk(user: Found, target: Ref, evidence: str) -> Risk:
+def _make_risk(user: Found, target: Ref) -> Risk:
     location = locate(user.origin, "spec", *next(_find_paths(user.value["spec"], target.name), ()))
-    risk = Risk(
-        user.ref, location, f"{target} may not exist: {evidence}", (user.ref, target), target=target, accepted_as=EXTERNAL
-    )
+    text = f"{target} may not exist: the change starts to use it, and neither version has it"
+    risk = Risk(user.ref, location, text, "absent", Effect.WARNING, target=target, accepted_as=EXTERNAL)
     if user.kind.name == AUTOSCALER:
         return risk._replace(properties=(AUTOSCALERS_ACTIVE,), events=("install", "rollout", "scale"))
     return risk

@@ -12,17 +12,21 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.changing import derive_change, describe_change
+from kubeproof.conformance.systems.kubernetes.manifests.changing import derive_change, describe_change, find_pruned
 from kubeproof.conformance.systems.kubernetes.manifests.fields.accounting import find_risks
 from kubeproof.conformance.systems.kubernetes.manifests.fields.gateways import find_unserved_routes
-from kubeproof.conformance.systems.kubernetes.manifests.fields.names import find_near_misses
+from kubeproof.conformance.systems.kubernetes.manifests.fields.names import (
+    find_broken_names,
+    find_deserted_services,
+    find_pruned_claims,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import find_rejections
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import find_dead_ends
 from kubeproof.conformance.systems.kubernetes.manifests.fields.withdrawals import find_withdrawals
 from kubeproof.conformance.systems.kubernetes.manifests.ordering import Ordering
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.resolving import resolve
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk
+from kubeproof.conformance.systems.kubernetes.manifests.risks import NAMES_RESOLVE, START, Effect, Risk
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
@@ -57,12 +61,22 @@ def review(
         assumptions += describe_change(replace(change, missing=tuple(filter(missing.__contains__, change.missing))), old, new)
     if resolution.assumed:
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
-    risks = [*resolution.risks, *find_rejections(new, deployer, decoder), *find_risks(new, deployer)]
-    risks += [*find_dead_ends(new, is_external), *find_unserved_routes(new), *find_near_misses(new)]
+    pruned = find_pruned(old, new) if old else set()
+    risks = [_soften_if_new(risk, old) for risk in (*find_risks(new, deployer), *find_unserved_routes(new))]
+    risks += [*resolution.risks, *find_rejections(old, new, deployer, decoder), *find_dead_ends(old, new, pruned, is_external)]
+    if old and pruned:
+        risks += find_broken_names(new, pruned, is_external)
+        risks += find_pruned_claims(old, new, pruned)
+        risks += find_deserted_services(old, new, pruned)
     if old and old is not new:
-        risks += find_withdrawals(old, new)
-    return Review(
-        replace(change, missing=tuple(missing)),
-        tuple({(risk.ref, risk.text): risk for risk in risks}.values()),
-        tuple(assumptions),
-    )
+        risks += find_withdrawals(old, new, pruned)
+    distinct = {risk.key: risk for risk in risks}
+    return Review(replace(change, missing=tuple(missing)), tuple(distinct.values()), tuple(assumptions))
+
+
+def _soften_if_new(risk: Risk, old: AppVersion | None) -> Risk:
+    """Return a broken name in a new object as a warning. It has never resolved here, and the cluster may have what it lacks."""
+    is_deployed = old and (risk.ref in old.by_ref or risk.ref in old.unread)
+    if NAMES_RESOLVE in risk.properties and not is_deployed:
+        return risk._replace(effect=Effect.WARNING, properties=START)
+    return risk

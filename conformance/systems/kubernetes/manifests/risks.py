@@ -1,14 +1,16 @@
-"""Defines the Risk: something in an object that may break properties, and that the search of manifests cannot check.
+"""Defines the Risk: what the review of manifests finds without a search.
 
-It is an unmodelled use of a field or what a change takes away (`fields`), or an object that may not exist (`resolving`).
-It becomes a gap of the events and properties that depend on it, unless the user accepts it.
+Its `Effect` is its class in the contract of docs/pull-requests.md. A certain fact becomes a finding, and a field that bears on
+the search becomes a gap. The others fail nothing, unless the user forbids them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from enum import Enum, auto
 from typing import NamedTuple
 
+from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN
@@ -24,8 +26,26 @@ READINESS = ("available", "budget_kept", "rollout_ends", "drain_ends", "pods_rea
 """The properties that depend on whether pods become ready."""
 START = (*READINESS, "pods_placed", "spread_kept")
 """Those that depend on where pods go, and whether they start."""
-OWN_PROPERTIES = {"Service": "available", "PodDisruptionBudget": "budget_kept", "HorizontalPodAutoscaler": "autoscalers_active"}
-"""The search omits the property of such an object if it has no pods, which may be just what the risk is about."""
+RENDERED = "rendered"
+OBJECTS_ACCEPTED = "objects_accepted"
+CONTAINERS_CREATED = "containers_created"
+NAMES_RESOLVE = "names_resolve"
+CLAIMS_KEPT = "claims_kept"
+FACTS = (RENDERED, OBJECTS_ACCEPTED, CONTAINERS_CREATED, NAMES_RESOLVE, CLAIMS_KEPT)
+"""The properties that the review decides."""
+
+
+class Effect(Enum):
+    """What a risk does to a result."""
+
+    FACT = auto()
+    """It violates its one property."""
+    GAP = auto()
+    """It makes its properties unknown."""
+    WARNING = auto()
+    """It gets a line and an annotation."""
+    REMARK = auto()
+    """It is only listed as not modelled."""
 
 
 class Risk(NamedTuple):
@@ -34,17 +54,34 @@ class Risk(NamedTuple):
     ref: Ref
     location: Location | None
     text: str
-    key: Hashable
-    """Is equal for the same risk in another version."""
+    code: Hashable
+    """Tells it from the other risks of its objects."""
+    effect: Effect
     properties: tuple[str, ...] = START
     events: tuple[str, ...] = ()
     target: Ref | None = None
-    """The object that may not exist."""
+    """The other object that it is about, such as one that may not exist."""
     accepted_as: str = UNMODELLED
 
+    @property
+    def key(self) -> Hashable:
+        """What is equal for the same risk in another version."""
+        return self.ref, self.code, self.target
+
+    @property
+    def objects(self) -> tuple[Ref, ...]:
+        """The objects for which a user can accept it."""
+        return (self.ref, self.target) if self.target else (self.ref,)
+
+    def make_place(self, what: str) -> Place:
+        """Return its location, with a title."""
+        if self.location is None:
+            return Place(what, "", None)
+        return Place(what, *self.location)
+
     def __str__(self) -> str:
-        where = f"{self.location.file}:{self.location.line}" if self.location else ""
-        return f"{where}: {self.ref}: {self.text}"
+        where = f"{self.location.file}:{self.location.line}: " if self.location else ""
+        return f"{where}{self.ref}: {self.text}"
 
 
 def locate(origin: Origin | None, *keys: Key) -> Location | None:
@@ -52,28 +89,27 @@ def locate(origin: Origin | None, *keys: Key) -> Location | None:
     return Location(origin.file, origin.find_line(*keys)) if origin else None
 
 
-def make_risk(ref: Ref, location: Location | None, text: str) -> Risk:
-    """Return a risk that is the same in each version in which its text is."""
-    return Risk(ref, location, text, (ref, text))
+def make_fact(property_: str, ref: Ref, location: Location | None, text: str, code: Hashable, target: Ref | None = None) -> Risk:
+    """Return a certain fact that violates a property."""
+    return Risk(ref, location, text, code, Effect.FACT, (property_,), target=target)
 
 
-def make_withdrawal(ref: Ref, location: Location | None, action: str) -> Risk:
-    """Return the risk for what a change takes away. The `action` starts with a verb."""
-    text = f"the change {action}, and nothing shows that the application still works"
-    return make_risk(ref, location, text)._replace(accepted_as=WITHDRAWN)
+def make_withdrawal(ref: Ref, location: Location | None, action: str, code: Hashable, target: Ref | None = None) -> Risk:
+    """Return the warning for what a change takes away. The `action` starts with a verb."""
+    return Risk(ref, location, f"the change {action}", code, Effect.WARNING, target=target, accepted_as=WITHDRAWN)
 
 
-def report_risks(outcome: Outcome, risks: Iterable[Risk]) -> Iterator[Gap]:
-    """Yield the gap for the risks on which an outcome depends, if there are any. A user's invariant may depend on each."""
+def report_risks(outcome: Outcome, risks: Iterable[Risk], forbidden: Collection[str]) -> Iterator[Gap]:
+    """Yield the gap for the risks that are forbidden, or on which an outcome depends. A user's invariant may depend on each."""
     events = list_event_names(outcome.event)
-    invariants = [name for name in outcome.checked if name not in (*PROPERTIES, *WIRING, *HAZARDS)]
+    invariants = [name for name in outcome.checked if name not in (*PROPERTIES, *WIRING, *HAZARDS, *FACTS)]
     relevant = []
     names = [*invariants]
     for risk in risks:
-        if risk.events and events.isdisjoint(risk.events):
+        if risk.effect is Effect.FACT or (risk.events and events.isdisjoint(risk.events)):
             continue
-        affected = [name for name in risk.properties if name in (*outcome.checked, OWN_PROPERTIES.get(risk.ref.kind))]
-        if affected or invariants:
+        affected = [name for name in risk.properties if name in outcome.checked]
+        if risk.accepted_as in forbidden or (risk.effect is Effect.GAP and (affected or invariants)):
             relevant.append(risk)
             names += affected
     if relevant:

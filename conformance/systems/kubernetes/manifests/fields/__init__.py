@@ -1,12 +1,9 @@
 """Accounts for all of the input of `kubeproof manifests` that the search does not read, so that `holds` passes over none.
 
-`table` classifies each field of the API's schema, and each annotation of Helm, Argo CD and Flux, as one of the `rows`: modelled,
-irrelevant, assumed or unmodelled. An assumed field matters only to programs, clients or nodes, which are assumed to work. That
-assumption is dropped, and a risk is reported, on three kinds of evidence:
+- `table` classifies each field of the API's schema, and each annotation of Helm, Argo CD and Flux, as one of the `rows`.
+  `accounting` tests each use of a field with its conditions from `pods`, `storage`, `services` and `releases`.
+- `rejections` finds the objects that cannot be applied. `routes`, `gateways` and `names` find the names that lead nowhere.
+- `withdrawals` finds what a change takes away, with `permissions` and `policies`.
 
-1. An object cannot be applied: `rejections`.
-2. The input contradicts itself. `accounting` tests each field with its conditions from `pods`, `programs`, `files`, `storage`,
-   `services`, `addresses`, `policies`, `permissions` and `releases`. `routes`, `gateways` and `names` follow other kinds.
-3. A change takes away what the deployed version had: `withdrawals`, with `edits` and `configuration` for the table's kinds,
-   and `others` for the rest.
+Each rule is one of Kubernetes, of a route's specification or of a deployer. None guesses what a program does in its container.
 """

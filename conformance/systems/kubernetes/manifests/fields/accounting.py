@@ -15,12 +15,13 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotatio
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Row, Unmodelled, Use
 from kubeproof.conformance.systems.kubernetes.manifests.fields.table import ANNOTATIONS, DEPLOYER_DOMAINS, FIELDS, KINDS, STATUS
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect, Risk, locate
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.schema import Type, type_of
 
 UNCLASSIFIED = Unmodelled("kubeproof does not know it")
+UNKNOWN_ANNOTATION = Unmodelled("kubeproof does not know it", effect=Effect.REMARK)
 Rows = tuple[Row, ...]
 
 
@@ -52,7 +53,7 @@ def classify_annotation(name: str) -> Rows:
     if not f".{name.partition('/')[0]}".endswith(DEPLOYER_DOMAINS):
         return ()
     rows = [row for row, patterns in ANNOTATIONS.items() if any(fnmatchcase(name, pattern) for pattern in patterns.split())]
-    return tuple(rows) or (UNCLASSIFIED,)
+    return tuple(rows) or (UNKNOWN_ANNOTATION,)
 
 
 def covers_children(rows: Rows) -> bool:
@@ -84,9 +85,17 @@ def _check(use: Use, rows: Iterable[Row], origin: Origin, *, is_saved: bool) -> 
         reason = row.reason
         if isinstance(evidence, Ref):
             reason += f" ({format_object_name(evidence.kind, evidence.name, evidence.namespace)})"
-        # A risk stays the same if elements are added to a list, or if other fields within its own change.
-        names = tuple([key for key in use.keys if isinstance(key, str)])
-        key = use.ref, names, reason, None if isinstance(use.value, dict | list) else use.value
         path = format_field_path(use.keys).replace("].name", "]")  # The name of a container or a mount stands for all of it.
-        text = f"{path} is not modelled: {reason}"
-        yield Risk(use.ref, locate(origin, *use.keys), text, key, row.properties, row.events)
+        text = f"{path}: {reason}" if row.effect is Effect.FACT else f"{path} is not modelled: {reason}"
+        code = row.when, *_identify_field(use)
+        yield Risk(use.ref, locate(origin, *use.keys), text, code, row.effect, row.properties, row.events)
+
+
+def _identify_field(use: Use) -> Iterator[object]:
+    """Yield the path of a field with names in the place of positions, so that it stays the same if a list gets other elements."""
+    for depth, key in enumerate(use.keys, 1):
+        if isinstance(key, str):
+            yield key
+        else:
+            element = use.get_parent(len(use.keys) - depth)
+            yield element.get("mountPath") or element.get("name")

@@ -1,7 +1,6 @@
 """Finds the routes that a gateway or a mesh of the input would not serve, although their Services exist.
 
-The rules are those of the Gateway API's conditions Accepted and ResolvedRefs, and of Istio's subsets. Their controllers are not
-run, so a route that breaks one is a risk.
+The rules are those of the Gateway API's conditions Accepted and ResolvedRefs, and of Istio's subsets.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.selectors import read_label
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import list_backends
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
+from kubeproof.conformance.systems.kubernetes.manifests.risks import NAMES_RESOLVE, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 GATEWAY_API = "gateway.networking.k8s.io"
@@ -52,7 +51,7 @@ def _check_parents(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[R
                 problems.append(_explain_refusal(version, ref, route, target, listener))
         if all(problems):
             text = f"no listener of {target} {problems[0] if problems else 'has its sectionName and port'}"
-            yield make_risk(ref, locate(route.origin, "spec", "parentRefs", index), text)
+            yield make_fact(NAMES_RESOLVE, ref, locate(route.origin, "spec", "parentRefs", index), text, "listener", target)
 
 
 def _resolve(reference: Json, default_kind: str, user: Ref) -> Ref:
@@ -92,7 +91,7 @@ def _check_grants(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator
         target = _resolve(get_mapping(value), "Service" if keys[-2] == "backendRefs" else "Secret", ref)
         if target.namespace != ref.namespace and target in version.providers and not _is_granted(version, ref, target):
             text = f"no ReferenceGrant lets it use {target} of the namespace {target.namespace}"
-            yield make_risk(ref, locate(manifest.origin, *keys), text)
+            yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "grant", target)
 
 
 def _is_granted(version: AppVersion, user: Ref, target: Ref) -> bool:
@@ -117,7 +116,7 @@ def _check_subsets(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[R
         if not any(selector.items() <= labels.items() for selector in selectors for labels in pods):
             problem = "selects no pod" if selectors else "no DestinationRule defines"
             text = f"it sends requests to the subset {name} of {service}, which {problem}"
-            yield make_risk(ref, locate(route.origin, *keys), text)
+            yield make_fact(NAMES_RESOLVE, ref, locate(route.origin, *keys), text, ("subset", str(name)), service)
 
 
 def _list_subsets(version: AppVersion, service: Ref) -> Iterator[Json]:

@@ -1,21 +1,23 @@
-"""Finds the names that just miss an object of the input, where `resolving` and `routes` do not look.
-
-These are certificates, issuers, gateways and secrets that other controllers look up. They often come from elsewhere, so a name
-counts only if the input has an object of that kind which nothing names, and which seems to be meant.
-"""
+"""Finds the objects that a change deletes although others still need them, where the search and `routes` do not look."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator
+from collections.abc import Callable, Collection, Iterator
 
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar, have_same_ending
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
+from kubeproof.conformance.systems.kubernetes.manifests.risks import (
+    CLAIMS_KEPT,
+    NAMES_RESOLVE,
+    Risk,
+    locate,
+    make_fact,
+)
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 KINDS_BY_FIELD: dict[tuple[str, ...], str] = {
@@ -23,6 +25,7 @@ KINDS_BY_FIELD: dict[tuple[str, ...], str] = {
     ("tls", "credentialName"): "Secret",
     ("certificateRefs", "name"): "Secret",
     ("imagePullSecrets", "name"): "Secret",
+    ("roleRef", "name"): "Role",
     ("issuerRef", "name"): "Issuer",
     ("annotations", "cert-manager.io/issuer"): "Issuer",
     ("annotations", "cert-manager.io/inject-ca-from"): "Certificate",
@@ -35,31 +38,40 @@ KINDS_BY_FIELD: dict[tuple[str, ...], str] = {
 """What a field names by default, by the last two names of its path."""
 
 
-def find_near_misses(version: AppVersion) -> Iterator[Risk]:
-    """Yield a risk for each such name, and for each certificate that is issued for the wrong Service."""
-    uses = [(ref, manifest, keys, target) for ref, manifest in version.given for keys, target in _list_names(ref, manifest)]
-    named = {target for *_, target in uses}
-    unused = [ref for ref in version.providers if ref not in named and Reference(ref) not in version.users]
-    for ref, manifest, keys, target in uses:
-        if "uid" in manifest.metadata or any(_is_same(target, other) for other in version.providers):
+def find_broken_names(new: AppVersion, pruned: Collection[Ref], is_external: Callable[[Ref, Ref], bool]) -> Iterator[Risk]:
+    """Yield a fact for each name of a pruned object."""
+    # An object of a cluster-wide kind is only taken to have a namespace, and survives a move to another.
+    shared = {(ref.kind, ref.name) for ref in new.providers if ref.kind.startswith("Cluster")}
+    for ref, manifest in new.given:
+        for keys, target in _list_names(ref, manifest):
+            if target in pruned and (target.kind, target.name) not in shared and not is_external(target, ref):
+                text = f"it names {target}, which the change removes"
+                yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "pruned", target)
+
+
+def find_pruned_claims(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) -> Iterator[Risk]:
+    """Yield a fact for each pruned claim whose workload stays. If that still names it, the search finds its pods pending."""
+    for claim in old.list_kind("PersistentVolumeClaim"):
+        if claim.ref not in pruned or Reference(claim.ref) in new.users:
             continue
-        if meant := next((other for other in unused if _may_be_meant(target, other)), None):
-            text = f"it names {target}, and the input has only {meant} in the namespace {meant.namespace}"
-            yield make_risk(ref, locate(manifest.origin, *keys), text)
+        for user in old.users.get(Reference(claim.ref), ()):
+            if user in new.by_ref:
+                text = f"the change deletes its {claim.ref}, and the workload continues without that data"
+                fact = make_fact(CLAIMS_KEPT, user, locate(new.by_ref[user].origin), text, "pruned", claim.ref)
+                yield fact._replace(accepted_as=WITHDRAWN)
 
 
-def _is_same(target: Ref, other: Ref) -> bool:
-    """Whether a name leads to an object. One without a namespace may be applied to any."""
-    is_near = other.namespace in (target.namespace, "default") or target.kind.startswith("Cluster")
-    return is_near and (target.kind, target.name) == (other.kind, other.name)
-
-
-def _may_be_meant(target: Ref, other: Ref) -> bool:
-    if target.kind.removeprefix("Cluster") != other.kind.removeprefix("Cluster"):
-        return False
-    if target.namespace != other.namespace:
-        return target.name == other.name
-    return are_similar(target.name, other.name) or have_same_ending(target.name, other.name)
+def find_deserted_services(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) -> Iterator[Risk]:
+    """Yield a fact for each Service that outlasts the last workload of its application, since no search runs then."""
+    if any(has_pods(manifest.value) for _, manifest in new.given):
+        return
+    for service in new.list_kind("Service"):
+        servers = [found.ref for found in old.selected.get(service.ref, ())]
+        if not servers or not all(ref in pruned for ref in servers):
+            continue
+        if service.value["spec"].get("selector") == old.by_ref[service.ref].value["spec"].get("selector"):
+            text = f"it selects the pods of {servers[0]}, which the change removes"
+            yield make_fact(NAMES_RESOLVE, service.ref, locate(service.origin), text, "pruned", servers[0])
 
 
 def _list_names(ref: Ref, manifest: Manifest) -> Iterator[tuple[tuple[Key, ...], Ref]]:
@@ -69,9 +81,7 @@ def _list_names(ref: Ref, manifest: Manifest) -> Iterator[tuple[tuple[Key, ...],
         field = tuple([key for key in keys if isinstance(key, str)][-2:])
         if not isinstance(value, str) or (is_issued and field == ("tls", "secretName")):
             continue
-        if field == ("spec", "dnsNames") and (host := re.match(r"([\w-]+)\.([\w-]+)\.svc\b", value)):
-            yield keys, Ref("Service", host[2], host[1])
-        elif field in KINDS_BY_FIELD:
+        if field in KINDS_BY_FIELD:
             namespace, _, name = value.rpartition("/")
             kind = values.get((*keys[:-1], "kind"), KINDS_BY_FIELD[field])
             yield keys, Ref(str(kind), str(namespace or values.get((*keys[:-1], "namespace"), ref.namespace)), name)

@@ -1,6 +1,6 @@
 """Finds the objects that the search does not read, but that cannot be applied as they are written.
 
-These are risks, and not invalid input: without `--release` the cluster may be old, and a tool may yet fill in placeholders.
+These are certain facts, and not invalid input, so that the workloads beside them are still explored.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, M
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.releases import require_valid
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
+from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema import repeated_keys
@@ -30,45 +30,48 @@ REPEATED = re.compile(r'"(?:env|envFrom|args|volumes|volumeMounts|ports|containe
 PLACEHOLDER = re.compile(r"\$\{|<[\w:/#-]+>|ENC\[|ref\+")
 
 
-def find_rejections(version: AppVersion, deployer: Deployer, decoder: Decoder) -> Iterator[Risk]:
-    """Yield a risk for each object that the API server or the deployer refuses. The `decoder` has the user's options."""
+def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer, decoder: Decoder) -> Iterator[Risk]:
+    """Yield a fact for each object that the API server or the deployer refuses. The `decoder` has the user's options."""
     server = admission.start_server(decoder.release)
     decoder = Decoder(is_strict=decoder.is_strict, release=decoder.release)
-    late_kinds = [*_list_templated_kinds(version)] if deployer.tool == "helm" else []
-    for ref, manifest in version.given:
+    late_kinds = [*_list_late_kinds(old, new)] if deployer.tool == "helm" else []
+    for ref, manifest in new.given:
         if "uid" in manifest.metadata or not is_applied(manifest.value, deployer) or _may_be_fallback(manifest):
             continue
-        if problem := _explain(version, deployer, ref, manifest):
-            yield make_risk(ref, locate(manifest.origin), problem)
+        yield from _find_doubts(new, deployer, ref, manifest)
+        api_version = str(manifest.value["apiVersion"])
+        if (api_version, ref.kind) in versions.SAME_MEANING or ref.kind == "PodSecurityPolicy":
+            text = f"Kubernetes no longer serves it as {api_version}"
+            yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin, "apiVersion"), text, "removed API")
         elif ref.kind in late_kinds and not is_hook(manifest.value, deployer):
-            risk = make_risk(
-                ref, locate(manifest.origin), "Helm cannot install it together with a template that defines its kind"
-            )
-            yield risk._replace(events=("install",))
-        elif ref in version.unread:
+            text = "Helm cannot install it together with a template that defines its kind"
+            yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin), text, "late kind")
+        elif ref in new.unread:
             try:
                 _validate(server, decoder, ref, manifest)
             except InvalidInput as error:
                 file, line, problem = error.args
-                yield make_risk(ref, Location(file, line or 1), f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}")
+                text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
+                yield make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), text, "rejected")
 
 
-def _explain(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> str:
-    """Return a problem that the reference API server does not report, or ""."""
+def _find_doubts(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
+    """Yield what depends on the deployer's version, or on a policy."""
     value = manifest.value
     if ref in version.by_ref and (repeated := REPEATED.search(" ".join(repeated_keys(manifest.origin.text)))):
-        return f"it has {repeated[0]} twice, so a deployer refuses it or drops the first"
-    if (str(value["apiVersion"]), ref.kind) in versions.SAME_MEANING or ref.kind == "PodSecurityPolicy":
-        return f"Kubernetes no longer serves it as {value['apiVersion']}"
-    if unset := manifest.origin.unset_variables:
-        return f"Flux's postBuild replaces the unset ${{{unset[0]}}} by nothing: define it, or escape it as $${{{unset[0]}}}"
+        text = f"it has {repeated[0]} twice, so a deployer refuses it or drops the first"
+        yield Risk(ref, locate(manifest.origin), text, "repeated field", Effect.WARNING)
+    for name in manifest.origin.unset_variables:
+        text = f"Flux's postBuild replaces the unset ${{{name}}} by nothing: define it, or escape it as $${{{name}}}"
+        yield Risk(ref, locate(manifest.origin), text, ("unset", name), Effect.WARNING)
     if _may_deny_pods(ref, manifest):
-        return "it may deny or change pods, and admission policies are not run"
+        text = "it may deny or change pods, and admission policies are not run"
+        yield Risk(ref, locate(manifest.origin), text, "policy", Effect.REMARK)
     last = version.unread.get(ref, manifest).value
     has_hook = is_hook(value, deployer) or is_hook(last, deployer)
     if last != value and last["apiVersion"] == value["apiVersion"] and not has_hook:
-        return "a later object of the input has the same name, and other content"
-    return ""
+        text = "a later object of the input has the same name, and other content"
+        yield Risk(ref, locate(manifest.origin), text, "repeated object", Effect.WARNING)
 
 
 def _may_deny_pods(ref: Ref, manifest: Manifest) -> bool:
@@ -90,9 +93,11 @@ def _may_be_fallback(manifest: Manifest) -> bool:
     return version not in template or "Capabilities" in template
 
 
-def _list_templated_kinds(version: AppVersion) -> Iterator[object]:
+def _list_late_kinds(old: AppVersion | None, new: AppVersion) -> Iterator[object]:
     """Yield the kinds that a chart defines among its templates. Helm only installs those in the folder crds/ in advance."""
-    for ref, manifest in version.given:
+    for ref, manifest in new.given:
+        if old and ref in old.unread:
+            continue
         if ref.kind == "CustomResourceDefinition" and "/templates/" in (manifest.origin.source or ""):
             yield get_mapping(manifest.value, "spec", "names").get("kind")
 

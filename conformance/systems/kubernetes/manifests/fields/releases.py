@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Found
 from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
@@ -20,8 +18,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
-from kubeproof.conformance.systems.kubernetes.manifests.fields.addresses import find_called
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, unmodelled
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect
 
 UPGRADE = ("rollout",)
 OTHER_PHASES = {
@@ -37,7 +35,7 @@ SYNC_OPTIONS = (
 )
 
 
-@unmodelled()
+@unmodelled(effect=Effect.WARNING)
 def has_unknown_phase(use: Use) -> object:
     """It has a phase that the deployer does not know, so the object may never be applied."""
     name = str(use.keys[-1])
@@ -58,7 +56,7 @@ def is_serving_hook(use: Use) -> object:
     return use.ref.kind in ROLLING or list_steps(use.owner, use.deployer, "upgrade")
 
 
-@unmodelled()
+@unmodelled(effect=Effect.WARNING)
 def is_no_integer(use: Use) -> object:
     """It is no integer, so the deployer takes it for 0."""
     return not INTEGER.fullmatch(use.value)
@@ -73,7 +71,7 @@ def is_never_deleted(use: Use) -> object:
     return runs_again and not expires and deleting.isdisjoint(read_words(use.owner, str(use.keys[-1])))
 
 
-@unmodelled()
+@unmodelled(effect=Effect.REMARK)
 def has_unknown_option(use: Use) -> object:
     """It has an option that Argo CD does not know."""
     return any(option.partition("=")[0] not in SYNC_OPTIONS for option in read_words(use.owner, str(use.keys[-1])))
@@ -82,7 +80,7 @@ def has_unknown_option(use: Use) -> object:
 @unmodelled(events=UPGRADE, in_dumps=True)
 def is_forced(use: Use) -> object:
     """The deployer may delete the object in order to update it."""
-    return use.ref.kind in SERVING and ("Force=true" in use.value or use.value.lower() == "enabled")
+    return use.ref.kind in SERVING and "Force=true" in use.value
 
 
 @unmodelled(events=UPGRADE, in_dumps=True)
@@ -92,7 +90,7 @@ def is_replaced(use: Use) -> object:
     return "Replace=true" in use.value and is_shared
 
 
-@unmodelled(events=UPGRADE)
+@unmodelled(events=UPGRADE, effect=Effect.REMARK)
 def is_not_reconciled(use: Use) -> object:
     """It keeps Flux from applying a new version of the object."""
     return use.ref.kind in (*ROLLING, "Service", "PodDisruptionBudget") and use.value.lower() in (
@@ -108,7 +106,7 @@ def suspends_hook(use: Use) -> object:
     return is_hook(use.owner, use.deployer)
 
 
-@unmodelled(events=("install", "rollout"))
+@unmodelled(events=("install", "rollout"), effect=Effect.REMARK)
 def vanishes_early(use: Use) -> object:
     """The hook is deleted immediately, so Argo CD may miss its end and wait for ever."""
     return use.value == 0 and use.deployer.tool == "argocd" and is_hook(use.owner, use.deployer)
@@ -119,30 +117,6 @@ def precedes_target(use: Use) -> object:
     """The target is of a later wave, and Argo CD takes the autoscaler for degraded without it."""
     target = use.version.by_ref.get(find_scale_target(use.owner))
     return target and _is_held_up(use, target)
-
-
-@unmodelled(events=("install",))
-def calls_later_service(use: Use) -> object:
-    """It has the address of a Service that the deployer starts only after it has waited for this pod."""
-    # A server may start without its peers. A Job or an init container cannot finish without them.
-    if use.ref.kind != "Job" and use.keys[-1] != "initContainers":
-        return False
-    clients = [container for container in use.value if "certgen" not in container.get("image", "")]  # It only certifies names.
-    for service, _ in find_called(use, {"containers": clients}):
-        if any(_is_held_up(use, later) for later in (service, *use.version.selected[service.ref])):
-            return service.ref
-    return None
-
-
-@unmodelled(events=("install", "rollout"))
-def awaits_later_job(use: Use) -> object:
-    """It seems to wait for a Job that the deployer runs only after this pod is ready."""
-    text = str([container.get(name) for container in use.value for name in ("name", "image", "command", "args")])
-    for job in use.version.list_kind("Job"):
-        is_named = job.ref.name in text or ("migrat" in job.ref.name and "migrat" in text)
-        if is_named and re.search("wait|until|while|check", text) and _is_held_up(use, job):
-            return True
-    return False
 
 
 def _is_held_up(use: Use, other: Found) -> bool:

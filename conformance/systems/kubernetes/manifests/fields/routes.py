@@ -1,22 +1,21 @@
 """Follows the objects that send requests to a Service: Ingresses, the routes of gateways and meshes, webhooks and monitors.
 
-They have many schemas, but name their Service in few ways. It may come from elsewhere, so a name that leads nowhere is a risk.
+They have many schemas, but name their Service in few ways. It may come from elsewhere, so its absence is a fact only if the
+deployed version shows that the name resolved.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.resolving import are_similar
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_risk
+from kubeproof.conformance.systems.kubernetes.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 ROUTING = re.compile(
@@ -33,19 +32,29 @@ class Backend(NamedTuple):
     port: object
 
 
-def find_dead_ends(version: AppVersion, is_external: Callable[[Ref, Ref], bool]) -> Iterator[Risk]:
-    """Yield a risk for each Service or port that an object names, and that the input should have but lacks."""
-    for ref, manifest in version.unread.items():
+def find_dead_ends(
+    old: AppVersion | None, new: AppVersion, pruned: Collection[Ref], is_external: Callable[[Ref, Ref], bool]
+) -> Iterator[Risk]:
+    """Yield a risk for each Service or port that an object names, and that the input lacks."""
+    for ref, manifest in new.unread.items():
         if "uid" in manifest.metadata:
             continue
-        if ROUTING.search(ref.kind):
-            for backend in list_backends(ref, manifest):
-                if backend.service not in version.by_ref and is_external(backend.service, ref):
-                    continue
-                if problem := _explain_backend(version, backend):
-                    yield make_risk(ref, locate(manifest.origin, *backend.keys), problem)
-        elif ref.kind == "ServiceMonitor" and (problem := _explain_monitor(version, ref, manifest)):
-            yield make_risk(ref, locate(manifest.origin, "spec"), problem)
+        if ref.kind == "ServiceMonitor":
+            yield from _check_monitor(new, ref, manifest)
+        if not ROUTING.search(ref.kind):
+            continue
+        for keys, wanted, port in list_backends(ref, manifest):
+            if service := _find_service(new, wanted):
+                if not _has_port(service, port):
+                    text = f"it sends requests to the port {port}, which {wanted} lacks"
+                    yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)), wanted)
+            elif not is_external(wanted, ref):
+                location = locate(manifest.origin, *keys)
+                text = f"it sends requests to {wanted} in the namespace {wanted.namespace}"
+                if old and (cause := _explain_break(old, new, pruned, ref, wanted)):
+                    yield make_fact(NAMES_RESOLVE, ref, location, f"{text}, {cause}", "lost backend", wanted)
+                else:
+                    yield Risk(ref, location, f"{text}, which the input lacks", "backend", Effect.REMARK, target=wanted)
 
 
 def list_backends(ref: Ref, manifest: Manifest) -> Iterator[Backend]:
@@ -63,31 +72,40 @@ def list_backends(ref: Ref, manifest: Manifest) -> Iterator[Backend]:
             yield Backend(keys, Ref("Service", str(address[2] or value.get("namespace") or ref.namespace), address[1]), port)
 
 
-def _explain_backend(version: AppVersion, backend: Backend) -> str:
-    wanted = backend.service
+def _find_service(version: AppVersion, wanted: Ref) -> Found | None:
     # Objects without a namespace may be applied to any.
-    if service := version.by_ref.get(wanted) or version.by_ref.get(wanted._replace(namespace="default")):
-        spec = service.value["spec"]
-        known = [str(port.get(name)) for port in spec.get("ports", ()) for name in ("name", "port")]
-        if backend.port is None or spec["type"] == "ExternalName" or str(backend.port) in known:
-            return ""
-        return f"it sends requests to the port {backend.port}, which {wanted} lacks"
-    owners = [ref for ref, manifest in version.unread.items() if ref.kind not in ("Job", "Pod") and has_pods(manifest.value)]
-    if any(owner.namespace == wanted.namespace for owner in owners):  # Their controllers create Services.
+    return version.by_ref.get(wanted) or version.by_ref.get(wanted._replace(namespace="default"))
+
+
+def _has_port(service: Found, wanted: object) -> bool:
+    spec = service.value["spec"]
+    known = [str(port.get(name)) for port in spec.get("ports", ()) for name in ("name", "port")]
+    return wanted is None or spec["type"] == "ExternalName" or str(wanted) in known
+
+
+def _explain_break(old: AppVersion, new: AppVersion, pruned: Collection[Ref], route: Ref, wanted: Ref) -> str:
+    """Return how a change has taken the Service from a route, or "" if the route had none that the input shows."""
+    if service := _find_service(old, wanted):
+        return "which the change removes" if service.ref in pruned else ""
+    if route not in old.unread:
         return ""
-    is_near = any(workload.namespace == wanted.namespace for workload in version.pod_labels)
-    if is_near or any(are_similar(other.ref.name, wanted.name) for other in version.list_kind("Service")):
-        return f"it sends requests to {wanted} in the namespace {wanted.namespace}, which the input lacks"
+    before = {backend.service for backend in list_backends(route, old.unread[route])}
+    after = {backend.service for backend in list_backends(route, new.unread[route])}
+    # If the former Service is removed as well, the route moves to a successor from elsewhere.
+    replaced = [ref for ref in sorted(before - after) if _find_service(new, ref)]
+    if replaced and wanted not in before:
+        return f"which neither version has, instead of {replaced[0]}"
     return ""
 
 
-def _explain_monitor(version: AppVersion, ref: Ref, manifest: Manifest) -> str:
+def _check_monitor(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
     wanted = get_mapping(manifest.value, "spec", "selector", "matchLabels")
     services = version.list_kind("Service")
     selected = [found for found in services if wanted.items() <= found.value["metadata"].get("labels", {}).items()]
-    if not selected:
-        meant = [found.ref for found in services if are_similar(found.ref.name, ref.name)]
-        return f"it does not select {meant[0]}, nor any other" if meant else ""
+    if not (wanted and selected):
+        return
     known = [port.get("name") for found in selected for port in found.value["spec"].get("ports", ())]
-    lacking = [value for keys, value in walk(manifest.value.get("spec")) if keys[-1] == "port" and value not in (None, *known)]
-    return f"it scrapes the port {lacking[0]}, which {selected[0].ref} lacks" if lacking and wanted else ""
+    for keys, port in walk(manifest.value):
+        if keys[-1] == "port" and port not in (None, *known):
+            text = f"it scrapes the port {port}, which {selected[0].ref} lacks"
+            yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)))

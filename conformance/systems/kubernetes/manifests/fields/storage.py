@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-import re
-
 from kubeproof.conformance.systems.kubernetes.inputs.environment import IS_DEFAULT
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.drivers import ALIBABA, AZURE, GOOGLE
-from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, unmodelled
+from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Use, unmodelled, violates
 from kubeproof.conformance.systems.kubernetes.manifests.ordering import awaits_unused, find_binding_mode
+from kubeproof.conformance.systems.kubernetes.manifests.risks import CONTAINERS_CREATED, Effect
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
 
 SINGLE_NODE = (*GOOGLE, *AZURE, *ALIBABA, "ebs.csi.aws.com", "kubernetes.io/aws-ebs", "rancher.io/local-path")
 """Provisioners whose file systems only one node can mount."""
-SINGLE_NODE_CLASSES = re.compile(r"gp[23]|ebs-sc|(?:standard|premium)-rwo|managed-(?:csi|premium).*|local-path|do-block-storage")
-"""The names under which clouds and distributions install such provisioners."""
 
 
 def _find_class(use: Use, spec: Json) -> Json:
@@ -24,7 +21,7 @@ def _find_class(use: Use, spec: Json) -> Json:
     return found.value if found else {}
 
 
-@unmodelled()
+@unmodelled(effect=Effect.REMARK)
 def needs_given_volume(use: Use) -> object:
     """No volume is provisioned for such a claim, and the input has no PersistentVolume."""
     spec = use.value
@@ -59,12 +56,10 @@ def shares_single_disk(use: Use) -> object:
     spec = use.get_parent()
     if "ReadWriteMany" not in use.value or spec.get("volumeMode") == "Block" or spec.get("volumeName"):
         return False
-    if class_ := _find_class(use, spec):
-        return class_["provisioner"] in SINGLE_NODE
-    return SINGLE_NODE_CLASSES.fullmatch(spec.get("storageClassName", ""))
+    return _find_class(use, spec).get("provisioner") in SINGLE_NODE
 
 
-@unmodelled()
+@violates(CONTAINERS_CREATED)
 def mismatches_mode(use: Use) -> object:
     """The kubelet starts no container that mounts a block volume, or that takes a file system for a device."""
     claims = {claim["metadata"].get("name"): claim for claim in use.owner["spec"].get("volumeClaimTemplates", ())}
@@ -75,7 +70,7 @@ def mismatches_mode(use: Use) -> object:
     return use.value in claims and (claims[use.value]["spec"].get("volumeMode") == "Block") != ("volumeDevices" in use.keys)
 
 
-@unmodelled()
+@unmodelled(effect=Effect.REMARK)
 def repeats_claim(use: Use) -> object:
     """An earlier volume of the pod has the same claim, and the kubelet may wait for ever to mount both."""
     return any(
@@ -100,7 +95,7 @@ def deletes_claims(use: Use) -> object:
     return use.value == "Delete" and use.ref in find_autoscalers(use.version.objects)
 
 
-@unmodelled(events=("install",))
+@unmodelled(events=("install",), effect=Effect.REMARK)
 def is_awaited_early(use: Use) -> object:
     """The deployer waits until it is bound before it creates its pods, which never ends if its class is WaitForFirstConsumer."""
     claim = use.version.by_ref[use.ref]

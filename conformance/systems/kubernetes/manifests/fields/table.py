@@ -1,7 +1,7 @@
 """What `kubeproof manifests` makes of each field of workloads, pods, Services, budgets, autoscalers and claims.
 
 Each type of the API's schema maps rows to the names of its fields. A field has exactly one row of this module: its class.
-It may also have conditions under which it is unmodelled, and a row of `edits` that says which of its changes take something away.
+It may also have conditions under which it is unmodelled, or a certain fact.
 A test compares the table with the schema, and at run time a field without a row is unmodelled. The annotations of deployers are
 classified in the same way.
 """
@@ -9,19 +9,13 @@ classified in the same way.
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.manifests.fields import (
-    addresses,
-    edits,
-    files,
-    permissions,
     pods,
-    policies,
-    programs,
     releases,
     services,
     storage,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Assumed, Irrelevant, Modelled, Row, Unmodelled
-from kubeproof.conformance.systems.kubernetes.manifests.risks import READINESS
+from kubeproof.conformance.systems.kubernetes.manifests.risks import READINESS, Effect
 
 MODELLED = Modelled()
 
@@ -44,11 +38,15 @@ SCHEDULING_GATE = Unmodelled("the pod is scheduled only once another controller 
 DEVICES = Unmodelled("devices are not allocated")
 GANG = Unmodelled("pods are scheduled one by one, and not as a group")
 IN_TREE = Unmodelled("only the volumes of claims have zones and attachments, and many in-tree drivers have been removed")
-SIGNER = Unmodelled("the pod starts only once a signer provides the certificates", in_dumps=False)
-PROFILE = Unmodelled("the container starts only on a node that has this profile", in_dumps=False)
-WRITTEN_FILE = Unmodelled("the container starts only if an init container writes this key", in_dumps=False)
-LONG_HOSTNAME = Unmodelled("the pod does not start if its name and the cluster's domain exceed 64 characters", in_dumps=False)
-POPULATED = Unmodelled("the claim is bound only if this object exists, and its driver supports it", in_dumps=False)
+SIGNER = Unmodelled("the pod starts only once a signer provides the certificates", in_dumps=False, effect=Effect.REMARK)
+PROFILE = Unmodelled("the container starts only on a node that has this profile", in_dumps=False, effect=Effect.REMARK)
+WRITTEN_FILE = Unmodelled("the container starts only if an init container writes this key", in_dumps=False, effect=Effect.REMARK)
+LONG_HOSTNAME = Unmodelled(
+    "the pod does not start if its name and the cluster's domain exceed 64 characters", in_dumps=False, effect=Effect.REMARK
+)
+POPULATED = Unmodelled(
+    "the claim is bound only if this object exists, and its driver supports it", in_dumps=False, effect=Effect.REMARK
+)
 
 KINDS = (
     *("apps.v1.Deployment", "apps.v1.StatefulSet", "apps.v1.DaemonSet", "apps.v1.ReplicaSet", "core.v1.ReplicationController"),
@@ -74,7 +72,6 @@ FIELDS: dict[str, dict[Row, str]] = {
     "apps.v1.DeploymentSpec": {
         MODELLED: "replicas selector template strategy minReadySeconds paused",
         RECORD: "revisionHistoryLimit progressDeadlineSeconds",
-        pods.expires_before_ready: "progressDeadlineSeconds",
     },
     "apps.v1.DeploymentStrategy": {MODELLED: "type rollingUpdate"},
     "apps.v1.RollingUpdateDeployment": {MODELLED: "maxUnavailable maxSurge"},
@@ -85,18 +82,14 @@ FIELDS: dict[str, dict[Row, str]] = {
         ),
         RECORD: "revisionHistoryLimit",
         NETWORK: "serviceName",
-        addresses.needs_unready_name: "serviceName",
-        services.names_other_service: "serviceName",
-        files.is_unmounted: "volumeClaimTemplates",
     },
     "apps.v1.StatefulSetUpdateStrategy": {MODELLED: "type rollingUpdate"},
     "apps.v1.RollingUpdateStatefulSetStrategy": {MODELLED: "partition maxUnavailable"},
     "apps.v1.StatefulSetPersistentVolumeClaimRetentionPolicy": {
         DATA: "whenDeleted whenScaled",
         storage.deletes_claims: "whenScaled",
-        edits.DELETING: "whenDeleted whenScaled",
     },
-    "apps.v1.StatefulSetOrdinals": {MODELLED: "start", edits.ANY_CHANGE: "start"},
+    "apps.v1.StatefulSetOrdinals": {MODELLED: "start"},
     "apps.v1.DaemonSetSpec": {MODELLED: "selector template updateStrategy minReadySeconds", RECORD: "revisionHistoryLimit"},
     "apps.v1.DaemonSetUpdateStrategy": {MODELLED: "type rollingUpdate"},
     "apps.v1.RollingUpdateDaemonSet": {MODELLED: "maxUnavailable maxSurge"},
@@ -109,11 +102,8 @@ FIELDS: dict[str, dict[Row, str]] = {
         ),
         FAILURE: "activeDeadlineSeconds podFailurePolicy backoffLimit backoffLimitPerIndex maxFailedIndexes",
         pods.names_other_controller: "managedBy",
-        pods.gets_sidecar: "template",
         releases.suspends_hook: "suspend",
         releases.vanishes_early: "ttlSecondsAfterFinished",
-        edits.LOWERED: "activeDeadlineSeconds",
-        edits.HARMLESS: "podFailurePolicy backoffLimit backoffLimitPerIndex maxFailedIndexes",
     },
     "batch.v1.PodFailurePolicy": {FAILURE: "rules"},
     "batch.v1.PodFailurePolicyRule": {FAILURE: "action onExitCodes onPodConditions"},
@@ -125,9 +115,6 @@ FIELDS: dict[str, dict[Row, str]] = {
         MODELLED: "schedule suspend jobTemplate successfulJobsHistoryLimit",
         ONE_RUN: "timeZone startingDeadlineSeconds concurrencyPolicy",
         FAILURE: "failedJobsHistoryLimit",
-        edits.LOWERED: "startingDeadlineSeconds",
-        edits.OVERLAPPING: "concurrencyPolicy",
-        edits.HARMLESS: "timeZone failedJobsHistoryLimit",
     },
     "batch.v1.JobTemplateSpec": {MODELLED: "metadata spec"},
     # ---- Pods
@@ -150,33 +137,7 @@ FIELDS: dict[str, dict[Row, str]] = {
         LONG_HOSTNAME: "setHostnameAsFQDN",
         pods.names_other_scheduler: "schedulerName",
         pods.ends_bare_pod: "activeDeadlineSeconds",
-        pods.hides_host_ports: "hostNetwork",
-        pods.may_outlive_job: "containers",
         pods.is_huge_request: "resources",
-        addresses.addresses_similar_service: "containers",
-        addresses.addresses_lacking_port: "containers",
-        policies.calls_closed_service: "containers",
-        permissions.misses_grant: "containers",
-        permissions.lacks_role: "serviceAccountName",
-        policies.lacks_dns: "dnsPolicy",
-        releases.calls_later_service: "containers initContainers",
-        releases.awaits_later_job: "initContainers",
-        addresses.bypasses_cluster_dns: "dnsPolicy",
-        policies.lacks_api: "serviceAccountName",
-        permissions.lacks_token: "serviceAccountName",
-        permissions.has_void_rule: "serviceAccountName",
-        programs.is_misrendered: "containers",
-        edits.ANY_CHANGE: "hostNetwork",
-        edits.REPLACED: "runtimeClassName hostname subdomain enableServiceLinks",
-        programs.collides_with_service_link: "containers",
-        edits.TURNED_OFF: "hostPID hostIPC shareProcessNamespace",
-        edits.DENIED: "hostUsers",
-        edits.LOWERED: "terminationGracePeriodSeconds activeDeadlineSeconds",
-        edits.SHORTENED: "imagePullSecrets hostAliases",
-        edits.ELSEWHERE: "automountServiceAccountToken",
-        edits.narrows_nodes: "nodeSelector",
-        edits.pins_to_node: "nodeName",
-        edits.drops_toleration: "tolerations",
     },
     "core.v1.PodOS": {MODELLED: "name", pods.lacks_os_selector: "name"},
     "core.v1.HostAlias": {NETWORK: "ip hostnames"},
@@ -185,8 +146,7 @@ FIELDS: dict[str, dict[Row, str]] = {
     "core.v1.LocalObjectReference": {MODELLED: "name"},
     "core.v1.Affinity": {MODELLED: "nodeAffinity podAffinity podAntiAffinity"},
     "core.v1.NodeAffinity": {
-        MODELLED: "requiredDuringSchedulingIgnoredDuringExecution preferredDuringSchedulingIgnoredDuringExecution",
-        edits.narrows_nodes: "requiredDuringSchedulingIgnoredDuringExecution",
+        MODELLED: "requiredDuringSchedulingIgnoredDuringExecution preferredDuringSchedulingIgnoredDuringExecution"
     },
     "core.v1.NodeSelector": {MODELLED: "nodeSelectorTerms"},
     "core.v1.NodeSelectorTerm": {MODELLED: "matchExpressions matchFields"},
@@ -220,28 +180,10 @@ FIELDS: dict[str, dict[Row, str]] = {
         RECORD: "terminationMessagePath terminationMessagePolicy",
         NO_RESIZE: "resizePolicy",
         pods.is_invalid_image: "image",
-        pods.is_placeholder_image: "image",
+        pods.has_variable: "image",
         pods.never_pulls: "imagePullPolicy",
         pods.is_huge_request: "resources",
-        pods.may_kill_before_ready: "livenessProbe",
-        programs.has_wrong_lifetime: "name",
-        programs.needs_root: "name",
-        programs.expects_shell: "command args",
-        programs.has_unexpanded_variable: "command args",
-        programs.repeats_variable: "env",
-        programs.listens_elsewhere: "ports",
-        programs.listens_twice: "ports",
-        permissions.lacks_permission: "name",
-        files.writes_read_only_path: "name",
-        edits.HARMLESS: "imagePullPolicy",
-        edits.outdates_data: "image",
-        edits.ELSEWHERE: "args env envFrom",
-        edits.FOR_SAME_IMAGE: "workingDir",
-        edits.SHORTENED: "volumeDevices",
-        edits.replaces_executable: "command",
-        edits.tightens_probe: "startupProbe livenessProbe readinessProbe",
-        edits.withdraws_files: "volumeMounts",
-        edits.moves_port: "ports",
+        pods.repeats_variable: "env",
     },
     "core.v1.EphemeralContainer": {
         PROGRAM: (
@@ -251,20 +193,11 @@ FIELDS: dict[str, dict[Row, str]] = {
             "targetContainerName"
         )
     },
-    "core.v1.ContainerPort": {
-        MODELLED: "name hostPort containerPort protocol hostIP",
-        pods.shares_port: "containerPort",
-        programs.binds_privileged_port: "containerPort",
-    },
+    "core.v1.ContainerPort": {MODELLED: "name hostPort containerPort protocol hostIP"},
     "core.v1.EnvFromSource": {MODELLED: "configMapRef secretRef", PROGRAM: "prefix"},
     "core.v1.ConfigMapEnvSource": {MODELLED: "name optional"},
     "core.v1.SecretEnvSource": {MODELLED: "name optional"},
-    "core.v1.EnvVar": {
-        MODELLED: "valueFrom",
-        PROGRAM: "name value",
-        programs.has_unexpanded_variable: "value",
-        programs.stops_go_runtime: "value",
-    },
+    "core.v1.EnvVar": {MODELLED: "valueFrom", PROGRAM: "name value"},
     "core.v1.EnvVarSource": {
         MODELLED: "configMapKeyRef secretKeyRef",
         PROGRAM: "fieldRef resourceFieldRef",
@@ -274,14 +207,7 @@ FIELDS: dict[str, dict[Row, str]] = {
     "core.v1.SecretKeySelector": {MODELLED: "name key optional"},
     "core.v1.ObjectFieldSelector": {PROGRAM: "apiVersion fieldPath"},
     "core.v1.ResourceFieldSelector": {PROGRAM: "containerName resource divisor"},
-    "core.v1.ResourceRequirements": {
-        MODELLED: "limits requests",
-        DEVICES: "claims",
-        pods.has_tiny_memory: "limits",
-        programs.exceeds_memory: "limits",
-        edits.lowers_limit: "limits",
-        edits.outgrows_nodes: "requests",
-    },
+    "core.v1.ResourceRequirements": {MODELLED: "limits requests", DEVICES: "claims", pods.has_tiny_memory: "limits"},
     "core.v1.ContainerResizePolicy": {NO_RESIZE: "resourceName restartPolicy"},
     "core.v1.ContainerRestartRule": {FAILURE: "action exitCodes"},
     "core.v1.ContainerRestartRuleOnExitCodes": {FAILURE: "operator values"},
@@ -292,22 +218,12 @@ FIELDS: dict[str, dict[Row, str]] = {
             "initialDelaySeconds timeoutSeconds periodSeconds successThreshold failureThreshold terminationGracePeriodSeconds"
         ),
     },
-    "core.v1.ExecAction": {PROGRAM: "command", programs.expects_shell: "command"},
-    "core.v1.HTTPGetAction": {
-        MODELLED: "port",
-        PROGRAM: "path host scheme httpHeaders",
-        pods.probes_undeclared_port: "port",
-        programs.probes_without_tls: "scheme",
-    },
+    "core.v1.ExecAction": {PROGRAM: "command"},
+    "core.v1.HTTPGetAction": {MODELLED: "port", PROGRAM: "path host scheme httpHeaders"},
     "core.v1.HTTPHeader": {PROGRAM: "name value"},
-    "core.v1.TCPSocketAction": {MODELLED: "port", PROGRAM: "host", pods.probes_undeclared_port: "port"},
-    "core.v1.GRPCAction": {PROGRAM: "port service", pods.probes_undeclared_port: "port"},
-    "core.v1.Lifecycle": {
-        PROGRAM: "postStart preStop stopSignal",
-        pods.fails_post_start: "postStart",
-        programs.outlasts_grace_period: "preStop",
-        edits.REMOVED: "preStop",
-    },
+    "core.v1.TCPSocketAction": {MODELLED: "port", PROGRAM: "host"},
+    "core.v1.GRPCAction": {PROGRAM: "port service"},
+    "core.v1.Lifecycle": {PROGRAM: "postStart preStop stopSignal", pods.fails_post_start: "postStart"},
     "core.v1.LifecycleHandler": {PROGRAM: "exec httpGet tcpSocket", TIME: "sleep"},
     "core.v1.SleepAction": {TIME: "seconds"},
     # ---- Security contexts, which Pod Security admission reads
@@ -315,9 +231,6 @@ FIELDS: dict[str, dict[Row, str]] = {
         MODELLED: "seLinuxOptions windowsOptions runAsUser runAsNonRoot sysctls seccompProfile appArmorProfile",
         PROGRAM: "runAsGroup supplementalGroups supplementalGroupsPolicy fsGroup",
         TIME: "fsGroupChangePolicy seLinuxChangePolicy",
-        edits.ELSEWHERE: "runAsUser runAsGroup runAsNonRoot seLinuxOptions seccompProfile appArmorProfile windowsOptions",
-        edits.SHORTENED: "sysctls supplementalGroups",
-        edits.REPLACED: "fsGroup",
     },
     "core.v1.SecurityContext": {
         MODELLED: (
@@ -325,15 +238,6 @@ FIELDS: dict[str, dict[Row, str]] = {
             "procMount seccompProfile appArmorProfile"
         ),
         PROGRAM: "runAsGroup readOnlyRootFilesystem",
-        files.lacks_scratch_volume: "readOnlyRootFilesystem",
-        edits.ANY_CHANGE: "seLinuxOptions procMount",
-        edits.replaces_user: "runAsUser runAsGroup",
-        edits.TURNED_ON: "readOnlyRootFilesystem",
-        edits.TURNED_OFF: "privileged",
-        edits.forbids_escalation: "allowPrivilegeEscalation",
-        edits.forbids_root: "runAsNonRoot",
-        edits.drops_capability: "capabilities",
-        edits.confines: "seccompProfile appArmorProfile",
     },
     "core.v1.Capabilities": {MODELLED: "add drop"},
     "core.v1.SELinuxOptions": {MODELLED: "user role type", PROGRAM: "level"},
@@ -349,12 +253,8 @@ FIELDS: dict[str, dict[Row, str]] = {
         MODELLED: "name",
         DATA: "readOnly recursiveReadOnly mountPath subPath mountPropagation subPathExpr",
         storage.mismatches_mode: "name",
-        files.lacks_sub_path: "subPath",
-        files.lacks_variable: "subPathExpr",
-        files.lacks_named_file: "mountPath",
-        files.is_misplaced: "mountPath",
-        files.blocks_token: "mountPath",
-        files.belongs_to_root: "name",
+        pods.lacks_sub_path: "subPath",
+        pods.lacks_variable: "subPathExpr",
     },
     "core.v1.VolumeDevice": {DATA: "name devicePath", storage.mismatches_mode: "name"},
     "core.v1.Volume": {
@@ -366,11 +266,9 @@ FIELDS: dict[str, dict[Row, str]] = {
             "vsphereVolume quobyte azureDisk photonPersistentDisk portworxVolume scaleIO storageos"
         ),
         storage.is_restricted: "ephemeral",
-        files.is_unmounted: "persistentVolumeClaim",
-        edits.ELSEWHERE: "hostPath nfs azureFile csi image ephemeral persistentVolumeClaim",
     },
     "core.v1.HostPathVolumeSource": {NODE: "path type"},
-    "core.v1.EmptyDirVolumeSource": {DATA: "medium", FAILURE: "sizeLimit", edits.LOWERED: "sizeLimit"},
+    "core.v1.EmptyDirVolumeSource": {DATA: "medium", FAILURE: "sizeLimit"},
     "core.v1.NFSVolumeSource": {NODE: "server path readOnly"},
     "core.v1.AzureFileVolumeSource": {MODELLED: "secretName", NODE: "shareName readOnly"},
     "core.v1.CSIVolumeSource": {MODELLED: "nodePublishSecretRef", NODE: "driver readOnly fsType volumeAttributes"},
@@ -379,22 +277,12 @@ FIELDS: dict[str, dict[Row, str]] = {
         pods.is_invalid_image: "reference",
         pods.never_pulls: "pullPolicy",
     },
-    "core.v1.SecretVolumeSource": {MODELLED: "secretName items optional", DATA: "defaultMode", edits.clears_mode: "defaultMode"},
-    "core.v1.ConfigMapVolumeSource": {
-        MODELLED: "name items optional",
-        DATA: "defaultMode",
-        programs.reads_malformed_file: "name",
-        edits.clears_mode: "defaultMode",
-    },
+    "core.v1.SecretVolumeSource": {MODELLED: "secretName items optional", DATA: "defaultMode"},
+    "core.v1.ConfigMapVolumeSource": {MODELLED: "name items optional", DATA: "defaultMode"},
     "core.v1.KeyToPath": {MODELLED: "key", DATA: "path mode"},
     "core.v1.DownwardAPIVolumeSource": {DATA: "items defaultMode"},
     "core.v1.DownwardAPIVolumeFile": {DATA: "path fieldRef resourceFieldRef mode"},
-    "core.v1.ProjectedVolumeSource": {
-        MODELLED: "sources",
-        edits.drops_source: "sources",
-        DATA: "defaultMode",
-        edits.clears_mode: "defaultMode",
-    },
+    "core.v1.ProjectedVolumeSource": {MODELLED: "sources", DATA: "defaultMode"},
     "core.v1.VolumeProjection": {
         MODELLED: "secret configMap",
         DATA: "downwardAPI serviceAccountToken",
@@ -429,35 +317,19 @@ FIELDS: dict[str, dict[Row, str]] = {
             "externalTrafficPolicy healthCheckNodePort sessionAffinityConfig ipFamilies ipFamilyPolicy "
             "allocateLoadBalancerNodePorts loadBalancerClass internalTrafficPolicy trafficDistribution"
         ),
-        services.misses_workload: "selector",
-        services.selects_job: "selector",
         services.is_local_without_daemon: "internalTrafficPolicy",
-        services.selects_bystander: "selector",
-        services.selects_other_role: "selector",
         services.needs_ipv6: "ipFamilies ipFamilyPolicy",
-        edits.TURNED_OFF: "publishNotReadyAddresses",
-        edits.SHORTENED: "externalIPs ipFamilies clusterIPs",
-        edits.REPLACED: "externalTrafficPolicy allocateLoadBalancerNodePorts ipFamilyPolicy loadBalancerIP",
-        edits.HARMLESS: "trafficDistribution",
-        edits.closes_port: "ports",
-        edits.hides_service: "type",
-        edits.excludes_clients: "loadBalancerSourceRanges",
     },
     "core.v1.ServicePort": {
         MODELLED: "name protocol port targetPort",
         NETWORK: "appProtocol nodePort",
-        policies.is_closed: "targetPort",
         services.names_lacking_port: "targetPort",
-        services.targets_undeclared_port: "targetPort",
-        services.has_other_protocol: "protocol",
-        services.may_not_allocate: "nodePort",
+        services.shares_node_port: "nodePort",
+        services.leaves_port_range: "nodePort",
     },
     "core.v1.SessionAffinityConfig": {NETWORK: "clientIP"},
     "core.v1.ClientIPConfig": {NETWORK: "timeoutSeconds"},
-    "policy.v1.PodDisruptionBudgetSpec": {
-        MODELLED: "minAvailable selector maxUnavailable unhealthyPodEvictionPolicy",
-        services.misses_workload: "selector",
-    },
+    "policy.v1.PodDisruptionBudgetSpec": {MODELLED: "minAvailable selector maxUnavailable unhealthyPodEvictionPolicy"},
     # ---- Autoscalers. Those of autoscaling/v1 are converted first.
     "autoscaling.v2.HorizontalPodAutoscalerSpec": {
         MODELLED: "scaleTargetRef minReplicas maxReplicas metrics",
@@ -510,6 +382,6 @@ ANNOTATIONS: dict[Row, str] = {
     releases.is_never_deleted: "helm.sh/hook-delete-policy argocd.argoproj.io/hook-delete-policy",
     releases.has_unknown_option: "argocd.argoproj.io/sync-options",
     releases.is_replaced: "argocd.argoproj.io/sync-options",
-    releases.is_forced: "argocd.argoproj.io/sync-options kustomize.toolkit.fluxcd.io/force",
+    releases.is_forced: "argocd.argoproj.io/sync-options",
     releases.is_not_reconciled: "kustomize.toolkit.fluxcd.io/reconcile kustomize.toolkit.fluxcd.io/ssa",
 }

@@ -10,15 +10,25 @@ from __future__ import annotations
 from collections.abc import Collection, Hashable, Iterator, Sequence
 
 from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import accept
+from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import Inheritance
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import depends_on, find_unaccepted, report_left_out
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome, Violation
-from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES
+from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
-from kubeproof.conformance.systems.kubernetes.manifests.risks import report_risks
+from kubeproof.conformance.systems.kubernetes.manifests.risks import (
+    CONTAINERS_CREATED,
+    OBJECTS_ACCEPTED,
+    RENDERED,
+    START,
+    Effect,
+    Risk,
+    report_risks,
+)
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 ACCEPTED = "accepted"
@@ -30,10 +40,13 @@ UNFINISHED = "the search of the deployed version did not finish, and needs a lon
 def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool) -> Account:
     """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
     account = Account([*outcome.checked], gaps=[*inputs.gaps, *outcome.gaps], outside=dict(_list_outside(outcome)))
+    inherited = inputs.inherited if only_new else ()
+    account.extend(_account_for_facts(outcome, inputs, inherited))
     if not outcome.checked:
         return account
     left_out = [owner for owner in inputs.left_out if depends_on(outcome.event, owner)]
-    account.gaps += _list_input_gaps(outcome, inputs, left_out, inputs.inherited if only_new else ())
+    account.extend(_account_for_owners(outcome, inputs, [owner for owner in left_out if owner.ref not in inherited]))
+    account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden)
     inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
     for example in outcome.counterexamples:
         violation = _excuse(example, inputs, inheritance)
@@ -67,18 +80,44 @@ def _excuse(example: Counterexample, inputs: Inputs, inheritance: Inheritance) -
     return example.violation
 
 
-def _list_input_gaps(
-    outcome: Outcome, inputs: Inputs, left_out: Sequence[LeftOut], inherited: Collection[Hashable]
-) -> Iterator[Gap]:
-    """Yield the gaps for the omitted owners and the risks that are neither accepted nor inherited."""
-    owners = [owner for owner in left_out if owner.ref not in inherited]
-    if unaccepted := find_unaccepted(owners, inputs.accepted, outcome.event):
-        yield report_left_out(unaccepted)._replace(properties=outcome.checked)
+def list_open_risks(inputs: Inputs, event: str, inherited: Collection[Hashable]) -> list[Risk]:
+    """Return the risks that are neither accepted nor inherited."""
     risks = [risk for risk in inputs.risks if risk.key not in inherited]
-    risks = [
-        risk for risk in risks if risk.target or not inputs.find_acceptance_reason(risk.accepted_as, outcome.event, [risk.ref])
-    ]
-    yield from report_risks(outcome, risks)
+    return [risk for risk in risks if not inputs.find_acceptance_reason(risk.accepted_as, event, risk.objects)]
+
+
+def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[Hashable]) -> Account:
+    """Return the findings for the certain facts. The evidence of each is its place."""
+    account = Account()
+    for risk in inputs.risks:
+        if risk.effect is not Effect.FACT:
+            continue
+        [name] = risk.properties
+        finding = Finding(
+            name, f"{risk.ref}: {risk.text}", objects=risk.objects, evidence=[risk.make_place(format_ref(risk.ref))]
+        )
+        reasons = [inputs.find_acceptance_reason(given, outcome.event, risk.objects) for given in (name, risk.accepted_as)]
+        if reason := next(filter(None, reasons), None):
+            finding = accept(finding, ACCEPTED, reason)
+        elif risk.key in inherited:
+            finding = accept(finding, INHERITED, REASON)
+        account.findings.append(finding)
+        if finding.excuse:
+            account.outside[name] = f"its violation is accepted: {finding.excuse.effect}"
+        elif name in (OBJECTS_ACCEPTED, CONTAINERS_CREATED):
+            account.outside |= {other: f"the search assumes {name}" for other in outcome.checked if other in START}
+    return account
+
+
+def _account_for_owners(outcome: Outcome, inputs: Inputs, left_out: Sequence[LeftOut]) -> Account:
+    """Return what omitted owners do to an event. They are gaps if that is forbidden, or if the change loses their coverage."""
+    unaccepted = find_unaccepted(left_out, inputs.accepted, outcome.event)
+    if blocking := [owner for owner in unaccepted if LEFT_OUT in inputs.forbidden or owner.ref in inputs.lost]:
+        return Account(gaps=[report_left_out(blocking)._replace(properties=outcome.checked)])
+    if not unaccepted:
+        return Account()
+    reason = f"it is not checked for {unaccepted[0].ref}"
+    return Account([RENDERED], outside={name: reason for name in outcome.checked if name in PROPERTIES})
 
 
 def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:

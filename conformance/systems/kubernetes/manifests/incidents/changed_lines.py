@@ -25,7 +25,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import BUILT_IN
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
-from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.reading import POLICY_KINDS, Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 ROUTINE = frozenset(
@@ -92,15 +93,20 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
     concerned = {place.what for place in violation.places}
     told = " ".join([violation.message, *violation.ending, *[each.what + each.patch for each in violation.suggestions or ()]])
     words = _split(told)
+    if violation.property in FACTS:  # It has the line of its field, which may be unchanged.
+        own = [line for line in lines if (line.file, line.number) == (violation.file, violation.line)]
+        return _choose_line("the change", own or lines, words, violation.file or "")
 
     def rank(field: _Field) -> tuple[bool, ...]:
-        is_own = format_ref(field.ref) in concerned
+        # The budget or quota that blocks a workload is not among the places, but the ending or the fix names it.
+        is_blocking = field.ref.kind in POLICY_KINDS and field.ref.name in told and _split(field.ref.kind) <= words
+        is_own = is_blocking or format_ref(field.ref) in concerned
         is_named = _split(str(field.keys[-1]) if field.keys else field.ref.kind) <= words
         is_quoted = isinstance(field.value, str) and len(field.value) > 2 and field.value in told
         is_routine = field.keys[:1] == ("metadata",) or not ROUTINE.isdisjoint(field.keys)
         is_related = is_own or field.ref.name in told or field.ref.kind not in BUILT_IN
         is_written = not field.keys or f'"{field.keys[-1]}"' in inputs.origins[field.ref].text
-        return is_related and (is_quoted or not is_routine), is_written, is_own, is_named or is_quoted
+        return is_related and (is_quoted or not is_routine), is_written, is_own, is_named or is_quoted, is_blocking
 
     field = max(fields, key=rank, default=None)
     if field is None or not rank(field)[0]:  # The cause is an object that is not explored, such as a ConfigMap.

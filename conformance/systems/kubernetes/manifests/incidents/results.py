@@ -14,9 +14,10 @@ from pathlib import Path
 from zlib import crc32
 
 from kubeproof.conformance.run.decision import Account, Decision, decide
-from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
 from kubeproof.conformance.run.details.manifests import (
     AcceptedViolation,
+    ClusterStep,
     ManifestsDetails,
     ManifestViolation,
     Place,
@@ -24,13 +25,20 @@ from kubeproof.conformance.run.details.manifests import (
     collect_suggestions,
 )
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import build_account, find_user_reason, list_concerned
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import find_inherited
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import (
+    build_account,
+    find_user_reason,
+    list_concerned,
+    list_open_risks,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import Inheritance, find_inherited
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
     abbreviate_names,
     describe_incident,
@@ -39,9 +47,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives imp
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -71,7 +80,8 @@ def check_manifests(
     """Return a result for each event. Raises InvalidInput.
 
     Without `events`, the default events are explored. One of those that cannot happen, such as the loss of the only zone, has
-    no result, and is listed under what is not modelled. The Runs of violations are written to the folder `out`.
+    no result, and is listed under what is not modelled. Without workloads, only `install` has a result.
+    The Runs of violations are written to the folder `out`.
 
     With `only_new`, violations that the deployed version also has are accepted. In the default events that follow a change they
     always are, since a user who checks a change wants to know what that change does.
@@ -79,18 +89,29 @@ def check_manifests(
     chosen = events or (DEFAULT_EVENTS if problem.old is None else DEFAULT_EVENTS_OF_CHANGE)
     is_compared = problem.old is not None and (only_new or not events)
     own_limits = limits.share(NEW_VERSION_SHARE) if is_compared else limits
-    exploration = explore(problem, chosen, own_limits, executor=executor or InProcess(), progress=progress)
-    outcomes = [outcome for outcome in exploration.outcomes if events or outcome.checked] or [*exploration.outcomes]
+    exploration = Exploration(())
+    if inputs.has_workloads:
+        exploration = explore(problem, chosen, own_limits, executor=executor or InProcess(), progress=progress)
+    outcomes = [outcome for outcome in exploration.outcomes if outcome.checked]
+    if LEFT_OUT in inputs.forbidden and (events or not outcomes):
+        outcomes = [*exploration.outcomes]
+    if not outcomes:
+        outcomes = [Outcome("install", (RENDERED, OBJECTS_ACCEPTED))]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     chart = inputs.application.chart if inputs.application else None
     notes = [note for outcome in outcomes for note in _list_notes(outcome, problem)]
+    risks = list_open_risks(inputs, "", inputs.inherited if only_new else ())
+    warnings = [risk for risk in risks if risk.effect is Effect.WARNING and risk.accepted_as not in inputs.forbidden]
+    remarks = [str(risk) for risk in inputs.risks if risk.effect is not Effect.FACT and risk not in warnings]
     basis = ManifestsDetails(
+        warnings=[risk.make_place(f"{risk.ref}: {risk.text}") for risk in warnings],
         release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *_format_notes(dict.fromkeys([*notes, *exploration.notes]))],
         assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
-        not_modelled=[*dict.fromkeys([*inputs.not_modelled, *_format_notes(exploration.not_modelled), *omitted])],
+        not_modelled=[*dict.fromkeys([*inputs.not_modelled, *remarks, *_format_notes(exploration.not_modelled), *omitted])],
     )
+    basis.notes += [warning.what for warning in basis.warnings]
     compared = [outcome for outcome in outcomes if only_new or not (events or applies_change(outcome.event))]
     counterexamples = [example for outcome in compared for example in outcome.counterexamples]
     unaccepted = [example for example in counterexamples if find_user_reason(inputs, example) is None]
@@ -101,13 +122,23 @@ def check_manifests(
         inputs,
         problem,
         out,
-        Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest else None,
+        Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest and inputs.has_workloads else None,
     )
     results = []
     for outcome in outcomes:
         account = build_account(outcome, inputs, inheritance, only_new=only_new)
         results.append(name_owners(reporter.build_result(outcome, account, basis), inputs.stand_ins))
     return results
+
+
+def report_unrendered(subject: str, inputs: Inputs) -> list[Result]:
+    """Return the result of an application without objects, if it has gaps or its deployer refuses it."""
+    outcome = Outcome("install")
+    account = build_account(outcome, inputs, Inheritance(), only_new=True)
+    decision = decide(account)
+    if decision.violations:
+        return [_Reporter(subject, inputs, Problem(()), None, None).build_result(outcome, account, ManifestsDetails())]
+    return [decision.make_summary(subject, KIND)] if inputs.gaps else []
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +161,13 @@ class _Reporter:
         violations: list[ManifestViolation] = []
         accepted = []
         for finding in account.findings:
+            if finding.property in FACTS:
+                fact = _report_fact(finding)
+                if finding.excuse:
+                    accepted.append(AcceptedViolation(fact.property, fact.object, fact.message, finding.excuse.effect))
+                else:
+                    violations.append(fact)
+                continue
             example = examples[finding.property, *finding.objects]
             if finding.excuse:
                 accepted.append(_report_accepted(example, finding.excuse.effect))
@@ -186,6 +224,27 @@ class _Reporter:
 
     def _format_location(self, ref: Ref) -> str:
         return str(self.inputs.origins.get(ref) or format_ref(ref))
+
+
+def _report_fact(finding: AnyFinding) -> ManifestViolation:
+    """Return a certain fact as a violation without steps."""
+    [place] = [item for item in finding.evidence if isinstance(item, Place)]
+    return ManifestViolation(
+        property=finding.property,
+        message=finding.message,
+        evidence=[Evidence(place.file, place.line, place.what)],
+        object=place.what,
+        file=place.file,
+        line=place.line,
+        places=[place],
+        start=ClusterStep("", {}, {}),
+        steps=[],
+        ending=[],
+        counterexample=None,
+        suggestions=[],
+        suggestions_complete=None,
+        why_no_suggestion=None,
+    )
 
 
 def _report_accepted(example: Counterexample, reason: str) -> AcceptedViolation:

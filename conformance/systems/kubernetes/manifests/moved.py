@@ -1,0 +1,61 @@
+"""Finds the objects that leave an application in a pull request, but stay in its cluster, so that they are not taken for pruned.
+
+An application borrows only what its pods name or are selected by (inputs/gitops/neighbours.py). A misspelt name ends that loan,
+and would hide just the object that shows the mistake. Other objects move from one application to another.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import GLOBAL, ROUTES, SCALERS, SELECTING
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+
+COMPANIONS = (*SELECTING, *SCALERS, *ROUTES)
+"""The kinds that follow a workload if it moves."""
+
+
+class Moves:
+    """Knows which of some rendered applications deploys each object, before and after a change."""
+
+    def __init__(self, former: Iterable[Application], current: Iterable[Application]) -> None:
+        current = [*current]
+        before = dict(_list_deployed(former))
+        self._deployed = dict(_list_deployed(current))
+        self._gained = {ref: name for name, ref in self._deployed if (name, ref) not in before}
+        self._broken = {application.name for application in current if application.error}
+
+    def list_staying(self, new: Application, old: Application) -> Iterator[Manifest]:
+        """Yield the current version of each object that an application has lost, and that another one deploys."""
+        present = {_refer(manifest, new) for manifest in new.manifests or ()}
+        lost = [manifest for manifest in old.manifests or () if _refer(manifest, old) not in present]
+        loses_pods = any(has_pods(manifest.value) for manifest in lost)
+        for manifest in lost:
+            ref = _refer(manifest, old)
+            lender = manifest.origin.lender
+            if lender in self._broken:  # A failed sync prunes nothing.
+                yield manifest
+            if lender in self._broken or has_pods(manifest.value) or (loses_pods and ref.kind in COMPANIONS):
+                continue
+            if (lender, ref) not in self._deployed:
+                lender = self._gained.get(ref, "")
+            if lender and lender != new.name:
+                heir = self._deployed[lender, ref]
+                metadata = heir.metadata | ({"namespace": ref.namespace} if ref.namespace else {})
+                yield Manifest(heir.value | {"metadata": metadata}, replace(heir.origin, lender=lender))
+
+
+def _list_deployed(applications: Iterable[Application]) -> Iterator[tuple[tuple[str, Ref], Manifest]]:
+    for application in applications:
+        for manifest in application.manifests or ():
+            yield (manifest.origin.lender or application.name, _refer(manifest, application)), manifest
+
+
+def _refer(manifest: Manifest, application: Application) -> Ref:
+    ref = refer_to(manifest, application.namespace)
+    return ref._replace(namespace="") if ref.kind in GLOBAL else ref
