@@ -8,7 +8,9 @@ inputs:
   base:
     description: >-
       The commit or branch that manifests are compared with, so that only new violations fail. Empty checks all of them.
-    default: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+    default: >-
+      ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha
+      || (!github.event.created && github.event.before) || '' }}
   upload-sarif:
     description: >-
       With `true`, results go to code scanning, in the category of `artifact`. The job needs `security-events: write`.
@@ -122,18 +124,23 @@ runs:
           echo "::warning::This is no checkout of git, so all manifests are checked."
           exit 0
         fi
+        header="http.$GITHUB_SERVER_URL/.extraheader"
+        if ! git config --get "$header" > /dev/null; then
+          credentials=$(printf 'x-access-token:%s' "$TOKEN" | base64 | tr -d '\n')
+          export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="$header" GIT_CONFIG_VALUE_0="AUTHORIZATION: basic $credentials"
+        fi
+        is_shallow=$(git rev-parse --is-shallow-repository)
         if ! commit=$(git rev-parse --quiet --verify --end-of-options "$BASE^{commit}"); then
-          header="http.$GITHUB_SERVER_URL/.extraheader"
-          if ! git config --get "$header" > /dev/null; then
-            credentials=$(printf 'x-access-token:%s' "$TOKEN" | base64 | tr -d '\n')
-            export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="$header" GIT_CONFIG_VALUE_0="AUTHORIZATION: basic $credentials"
-          fi
           options=(--quiet --no-tags)
-          if [[ $(git rev-parse --is-shallow-repository) == true ]]; then
+          if [[ $is_shallow == true ]]; then
             options+=(--depth=1)
           fi
           git fetch "${options[@]}" -- origin "${BASE#origin/}"
           commit=$(git rev-parse FETCH_HEAD)
+        fi
+        # Unless the base is a parent of HEAD, only the history tells where HEAD has left it.
+        if [[ $is_shallow == true && $(git cat-file commit HEAD) != *"parent $commit"* ]]; then
+          git merge-base "$commit" HEAD > /dev/null || git fetch --quiet --no-tags --unshallow origin "$commit" "$(git rev-parse HEAD)"
         fi
         echo "commit=$commit" >> "$GITHUB_OUTPUT"
 

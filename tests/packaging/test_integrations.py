@@ -146,9 +146,14 @@ def test_gitlab_keeps_the_folder_that_kubeproof_uses(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("variable", "code"), [("CI_MERGE_REQUEST_DIFF_BASE_SHA", 0), pytest.param("CI_COMMIT_SHA", 1, marks=pytest.mark.slow)]
+    ("variable", "code"),
+    [
+        ("CI_MERGE_REQUEST_DIFF_BASE_SHA", 0),
+        pytest.param("CI_COMMIT_BEFORE_SHA", 0, marks=pytest.mark.slow),
+        pytest.param("CI_COMMIT_SHA", 1, marks=pytest.mark.slow),
+    ],
 )
-def test_gitlab_compares_only_a_merge_request_with_its_base(
+def test_gitlab_compares_a_merge_request_or_a_push_with_its_base(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str, code: int
 ) -> None:
     [job] = [yaml.safe_load(text)["kubeproof"] for text in RECIPES if text.startswith("kubeproof:")]
