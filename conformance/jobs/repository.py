@@ -130,7 +130,7 @@ class Verification:
         from kubeproof.conformance.systems.kubernetes.inputs.checkouts import copy_base
         from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
-        copy = resources.enter_context(copy_base(ref))
+        copy, _ = resources.enter_context(copy_base(ref))
         former = [*list_manifests(self.project, copy, self.release)]
         with suppress(InvalidInput):
             former = [*list_manifests(read_project(copy) or self.project, copy, self.release)]

@@ -106,11 +106,11 @@ def test_environments_are_apart_and_share_what_has_no_pods():
     assert verdicts(f"manifests . {DRAIN}") == {"production": "holds", "staging": "violated"}
 
 
-def test_without_helm_a_chart_is_invalid_and_hides_nothing(monkeypatch):
+def test_without_helm_a_chart_is_unknown_and_hides_nothing(monkeypatch):
     write(CHART | {"plain/web.yaml": SINGLE})
     monkeypatch.setenv("PATH", "")
     chart, _, plain = invoke(f"manifests . {DRAIN}")[1]
-    assert (chart["verdict"], "install helm" in chart["message"], plain["verdict"]) == ("invalid", True, "violated")
+    assert (chart["verdict"], "install helm" in chart["message"], plain["verdict"]) == ("unknown", True, "violated")
 
 
 @pytest.mark.long

@@ -21,8 +21,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders
+from kubeproof.conformance.systems.kubernetes.inputs.checkouts import list_ignored
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents, read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_documents, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import (
     BY_RESOURCE,
     CHART,
@@ -33,8 +34,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import (
     read_manifests,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import BUILT_IN, has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization, render_overlay
+from kubeproof.conformance.systems.kubernetes.inputs.upgrades import render_release
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 NOT_OWN = ("node_modules", "site-packages")
@@ -100,10 +103,23 @@ class Application:
         if self.manifests is not None and not values:
             return [Loaded(self.name, self.manifests), *rest]
         if self.chart:
-            return [render_chart(self.chart, limits, values, self.namespace or namespace, self.store), *rest]
+            render = render_chart if self.deployer and self.deployer.tool == "argocd" else render_release
+            return [render(self.chart, limits, values, self.namespace or namespace, self.store), *rest]
         if self.kustomization:
-            return [render_kustomization(self.kustomization, limits), *rest]
+            return [_render_local_parts(self.kustomization, limits), *rest]
         return rest
+
+    def make_part(self, omission: Omission) -> Application:
+        """Return an application that stands for a part that is not rendered."""
+        return Application(
+            f"{self.name} [remote parts]",
+            owner=self.owner,
+            manifests=(),
+            error=omission.error,
+            sources=tuple(omission.sources),
+            definition=self.definition,
+            part_of=self.name,
+        )
 
     def list_sources(self) -> list[Path]:
         """Return the files and folders on which its objects depend."""
@@ -130,6 +146,14 @@ class Application:
             return any(has_pods(manifest.value) for manifest in read_manifests(files, Limits()))
         except InvalidInput:
             return True
+
+
+def _render_local_parts(folder: str, limits: Limits) -> Readable:
+    """Render a kustomization whose deployer is not known, so with the default restriction to the files below it."""
+    overlay = Overlay(Path(folder))
+    if overlay.parts.outside or not (overlay.omission or overlay.has_plugins):
+        return render_kustomization(folder, limits)
+    return render_overlay(overlay, Path(os.sep), Location(str(find_kustomization(Path(folder))), 1), limits)
 
 
 def find_applications(paths: Sequence[str], limits: Limits, values: Sequence[str] = ()) -> list[Application]:
@@ -241,7 +265,9 @@ def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> lis
     for folder in tree.charts:
         found.append(_describe_chart(folder, values))
         if not values:
-            found += [_describe_chart(folder, [str(file)]) for file in _find_values(folder, tree.charts, plain.skipped)]
+            for file in _find_values(folder, tree.charts, plain.skipped):
+                if tree.ignored.isdisjoint([file, file.parent]):
+                    found.append(_describe_chart(folder, [str(file)]))
     for folder, own in parts.items():
         if own.folders[0] not in bases and not _is_component(folder):
             found.append(Application(str(folder), kustomization=str(folder)))
@@ -266,20 +292,28 @@ class Tree:
     charts: list[Path] = field(default_factory=list)
     kustomizations: list[Path] = field(default_factory=list)
     files: list[Path] = field(default_factory=list)
+    ignored: frozenset[Path] = frozenset()
 
 
 def read_tree(root: Path, limits: Limits) -> Tree:
-    """Walk through a folder. Hidden files and most hidden folders do not count. Raises InvalidInput and LimitReached."""
+    """Walk through a folder. Raises InvalidInput and LimitReached.
+
+    Hidden files, most hidden folders and what git ignores do not count.
+    """
 
     def fail(error: OSError) -> None:
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
-    tree = Tree()
+    tree = Tree(ignored=list_ignored(root))
     for name, inner, files in os.walk(root, onerror=fail):
         limits.check()
         folder = Path(name)
         is_fixture = any(part in FIXTURES for part in folder.relative_to(root).parts)
+        for children in inner, files:
+            children[:] = [child for child in children if folder / child not in tree.ignored]
         kustomization = find_kustomization(folder)
+        if kustomization in tree.ignored:
+            kustomization = None
         inner[:] = sorted(child for child in inner if child in HIDDEN or not (child in NOT_OWN or child.startswith(".")))
         if "go.mod" in files and "vendor" in inner:  # It has the sources of other modules, and not a copy of manifests.
             inner.remove("vendor")

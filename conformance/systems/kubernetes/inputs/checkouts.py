@@ -15,12 +15,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_program
 
-SUBMODULE = "160000"
-"""The mode of a submodule in a tree."""
+SUBMODULE = re.compile(r"160000 (?:commit )?(\w+)[ \d]*\t(.*)", re.DOTALL)
 
 
 class Checkout(NamedTuple):
@@ -38,7 +38,7 @@ def name_repository(url: str) -> str:
 def find_checkout(path: Path) -> Checkout:
     """Return the repository that has a path. Without one, the working directory or else the folder itself stands for it."""
     folder = (path if path.is_dir() else path.parent).resolve()
-    root = next((above for above in (folder, *folder.parents) if os.path.exists(above / ".git")), None)
+    root = _find_root(folder)
     if root is None:
         return Checkout(Path() if folder.is_relative_to(Path.cwd()) else Path(os.path.relpath(folder)))
     lines = []
@@ -47,9 +47,35 @@ def find_checkout(path: Path) -> Checkout:
     return Checkout(Path(os.path.relpath(root)), frozenset(name_repository(line.partition(" ")[2]) for line in lines))
 
 
+def list_ignored(folder: Path) -> frozenset[Path]:
+    """Return the files and folders below a folder that git ignores. One that is ignored itself was named on purpose."""
+    if not _find_root(folder.resolve()):
+        return frozenset()
+    try:
+        listing = _run_git(folder, "ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory")
+    except InvalidInput:
+        return frozenset()
+    paths = frozenset(folder / name for name in listing.split("\0") if name)
+    return frozenset() if folder in paths else paths
+
+
+def list_absent_submodules(root: Path) -> list[Path]:
+    """Return the folders of the submodules that are not checked out."""
+    listing = ""
+    if os.path.isfile(root / ".gitmodules"):
+        with suppress(InvalidInput):
+            listing = _run_git(root, "config", "-z", "--file=.gitmodules", "--get-regexp", r"^submodule\..*\.path$")
+    folders = [root / entry.partition("\n")[2] for entry in listing.split("\0") if entry]
+    return [folder for folder in folders if os.path.isdir(folder) and not any(folder.iterdir())]
+
+
 @contextmanager
-def copy_base(ref: str) -> Iterator[Path]:
-    """Copy the commit at which HEAD has left `ref`, and yield the copy of the working directory. Raises InvalidInput."""
+def copy_base(ref: str) -> Iterator[tuple[Path, list[Gap]]]:
+    """Copy the commit at which HEAD has left `ref`. Raises InvalidInput.
+
+    It yields the copy of the working directory, and a gap for each commit that the checkout lacks. The current commit stands in
+    for such a one, so that nothing is blamed on the change.
+    """
     try:
         root = Path(_run_git(Path(), "rev-parse", "--show-toplevel"))
     except InvalidInput as error:
@@ -58,28 +84,62 @@ def copy_base(ref: str) -> Iterator[Path]:
         commit = _run_git(root, "rev-parse", "--verify", "--end-of-options", f"{ref}^{{commit}}")
     except InvalidInput:
         raise InvalidInput("--base", None, f"expected a commit of this checkout, got {ref!r}; run `git fetch` first") from None
-    with suppress(InvalidInput):  # A shallow clone lacks the common ancestor.
+    gaps = []
+    try:
         commit = _run_git(root, "merge-base", commit, "HEAD")
+    except InvalidInput:
+        # A shallow clone hides the parents of HEAD, but the commit still names them.
+        headers = _run_git(root, "cat-file", "commit", "HEAD").partition("\n\n")[0].splitlines()
+        if f"parent {commit}" not in headers and _run_git(root, "rev-parse", "--is-shallow-repository") == "true":
+            gaps.append(
+                Gap(GapKind.UNREAD, f"this clone lacks the commit at which HEAD has left {ref}; run `git fetch --unshallow`")
+            )
+            commit = "HEAD"
     with TemporaryDirectory(prefix="kubeproof-") as scratch:
         copy = Path(scratch, "tree", root.name).resolve()
-        _copy_commit(root, commit, copy, Path(scratch, "index").resolve())
+        gaps += _copy_commit(root, commit, copy, Path(scratch, "index").resolve())
         folder = copy / Path.cwd().relative_to(root)
         folder.mkdir(parents=True, exist_ok=True)
-        yield folder
+        yield folder, gaps
 
 
-def _copy_commit(root: Path, commit: str, copy: Path, index: Path) -> None:
+def _copy_commit(root: Path, commit: str, copy: Path, index: Path) -> list[Gap]:
     options = ["-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", f"core.hooksPath={os.devnull}"]
     variables = {"GIT_INDEX_FILE": str(index), "GIT_LFS_SKIP_SMUDGE": "1"}
     _run_git(root, *options, "read-tree", "--no-recurse-submodules", commit, **variables)
     _run_git(root, *options, "checkout-index", "--all", f"--prefix={copy}/", **variables)
     index.unlink()
-    for entry in _run_git(root, "ls-tree", "-rz", commit).split("\0"):
-        header, _, name = entry.partition("\t")
-        if header.startswith(SUBMODULE) and (root / name / ".git").exists():
-            with suppress(InvalidInput):  # Without that commit, the submodule's applications count as new.
-                _copy_commit(root / name, header.split()[2], copy / name, index)
+    former = _read_submodules(_run_git(root, "ls-tree", "-rz", commit))
+    current = _read_submodules(_run_git(root, "ls-files", "-z", "--stage"))
+    gaps = []
+    for name in former | current:
+        folder = root / name
+        if not (folder / ".git").exists():
+            is_removed = name not in current and not any(folder.glob("*"))
+            if former.get(name) != current.get(name) and not is_removed:
+                gaps.append(_report_submodule(folder, "is not checked out; run `git submodule update --init --recursive`"))
+        elif name in former:
+            try:
+                gaps += _copy_commit(folder, former[name], copy / name, index)
+            except InvalidInput:
+                gaps.append(_report_submodule(folder, "lacks the commit of the base; run `git fetch --unshallow` in it"))
+                gaps += _copy_commit(folder, "HEAD", copy / name, index)
+    return gaps
+
+
+def _read_submodules(listing: str) -> dict[str, str]:
+    """Return the commit of each submodule in a listing of a tree or of the index."""
+    return {found[2]: found[1] for found in map(SUBMODULE.fullmatch, listing.split("\0")) if found}
+
+
+def _report_submodule(folder: Path, problem: str) -> Gap:
+    return Gap(GapKind.UNREAD, f"the submodule {os.path.relpath(folder)} has changed, but {problem}")
+
+
+def _find_root(folder: Path) -> Path | None:
+    return next((above for above in (folder, *folder.parents) if os.path.exists(above / ".git")), None)
 
 
 def _run_git(folder: Path, *arguments: str, **variables: str) -> str:
-    return os.fsdecode(run_program(["git", "-C", str(folder), *arguments], Limits(), variables)).removesuffix("\n")
+    command = ["git", "-C", str(folder), "-c", "core.fsmonitor=", *arguments]
+    return os.fsdecode(run_program(command, Limits(), variables)).removesuffix("\n")

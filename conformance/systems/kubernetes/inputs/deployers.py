@@ -14,6 +14,8 @@ class Deployer(NamedTuple):
     waits: bool
     """Whether it waits until the workloads are ready, before it runs the hooks that follow them."""
     runs_hooks: bool = True
+    waits_for_jobs: bool = False
+    """Whether Helm also waits for the Jobs that are no hooks."""
 
 
 class Refusal(NamedTuple):

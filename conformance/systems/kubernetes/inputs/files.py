@@ -57,6 +57,10 @@ class Manifest(NamedTuple):
         """Return the object as a tool has changed it. Its fields then count as written on its first line."""
         return Manifest(value, replace(self.origin, first_line=self.origin.line, text=json.dumps(value), is_rendered=True))
 
+    def replace_annotations(self, annotations: Object) -> Manifest:
+        """Return the object with other annotations. Its fields keep their lines."""
+        return self._replace(value=self.value | {"metadata": self.metadata | {"annotations": annotations}})
+
     def __str__(self) -> str:
         return f"{self.value['kind']} {self.name}".rstrip()
 
@@ -94,15 +98,16 @@ def read_manifests(paths: Iterable[Readable], limits: Limits, *, is_recursive: b
 
 def list_mappings(value: Any, *names: str) -> list[Object]:
     """Return the elements of a list that nothing has validated. One that is no mapping counts as empty."""
-    return [*map(get_mapping, _get_list(value, *names))]
+    return [*map(get_mapping, get_list(value, *names))]
 
 
 def list_texts(value: Any, *names: str) -> list[str]:
     """Return the elements of a list that nothing has validated, as texts."""
-    return [*map(str, _get_list(value, *names))]
+    return [*map(str, get_list(value, *names))]
 
 
-def _get_list(value: Any, *names: str) -> list[Any]:
+def get_list(value: Any, *names: str) -> list[Any]:
+    """Return the list at a path of a value that nothing has validated, or an empty one."""
     found = get_mapping(value, *names[:-1]).get(names[-1])
     return found if isinstance(found, list) else []
 

@@ -57,11 +57,11 @@ def read_words(value: Object, annotation: str) -> set[str]:
 
 
 def guess_deployer(objects: Iterable[Object]) -> Deployer:
-    """Return Argo CD if it alone can order one of the objects, and otherwise Helm with --wait."""
+    """Return Argo CD if it alone can order one of the objects, and otherwise Helm, which by default waits only for hooks."""
     for names in map(read_annotations, objects):
         if HOOK not in names and (ARGO_HOOK in names or WAVE in names):
             return Deployer("argocd", waits=True)
-    return Deployer("helm", waits=True)
+    return Deployer("helm", waits=False)
 
 
 def is_hook(value: Object, deployer: Deployer) -> bool:
@@ -101,7 +101,7 @@ def is_awaited(value: Object, deployer: Deployer) -> bool:
         return deployer.waits
     if is_hook(value, deployer):
         return value["kind"] in ("Job", "Pod")
-    return deployer.waits and value["kind"] != "Job"  # That takes --wait-for-jobs.
+    return deployer.waits and (deployer.waits_for_jobs or value["kind"] != "Job")
 
 
 def is_deleted(value: Object, deployer: Deployer) -> bool:

@@ -14,9 +14,17 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import KUSTOMIZATIONS
 
+FIELDS = (
+    *("apiVersion", "kind", "metadata", "openapi", "namePrefix", "nameSuffix", "namespace", "commonLabels", "labels"),
+    *("commonAnnotations", "patchesStrategicMerge", "patchesJson6902", "patches", "images", "imageTags", "replacements"),
+    *("replicas", "vars", "sortOptions", "resources", "components", "crds", "bases", "configMapGenerator", "secretGenerator"),
+    *("helmGlobals", "helmCharts", "helmChartInflationGenerator", "generatorOptions", "configurations", "generators"),
+    *("transformers", "validators", "buildMetadata"),
+)
 RESOURCES = ("resources", "bases", "components")
 PLUGINS = ("generators", "transformers", "validators")
 PATHS = (
@@ -37,6 +45,8 @@ class Parts:
     resources: list[Path] = field(default_factory=list)
     others: list[Path] = field(default_factory=list)
     """Patches, and the files of generators."""
+    outside: list[Path] = field(default_factory=list)
+    """The files that are not below the kustomization that names them. By default, kustomize refuses those."""
     remote: list[str] = field(default_factory=list)
     has_generators: bool = False
     """Whether a chart or a plugin adds objects that are in no file."""
@@ -54,25 +64,44 @@ def find_kustomization(folder: Path) -> Path | None:
     return next((folder / name for name in KUSTOMIZATIONS if os.path.isfile(folder / name)), None)
 
 
-def read_parts(folder: Path) -> Parts:
-    """Follow a kustomization to all its bases. What is wrong with them is for kustomize to say."""
+def read_kustomization(folder: Path) -> dict[str, Any]:
+    """Return the known and unknown fields of a kustomization, the former in their usual case. Raises InvalidInput."""
+    file = find_kustomization(folder)
+    for document in read_documents(os.path.relpath(file), Limits()) if file else ():
+        if not isinstance(document.value, dict):
+            raise document.origin.make_error("expected the fields of a kustomization")
+        usual = {name.casefold(): name for name in FIELDS}
+        return {usual.get(name.casefold(), name): part for name, part in document.value.items()}
+    return {}
+
+
+def read_parts(folder: Path, edited: dict[str, Any] | None = None) -> Parts:
+    """Follow a kustomization, or its `edited` version, to all its bases. What is wrong with them is for kustomize to say."""
     parts = Parts()
-    _add_folder(parts, Path(os.path.realpath(folder)))
+    folder = Path(os.path.realpath(folder))
+    if edited is None:
+        _add_folder(parts, folder)
+    else:
+        _add_kustomization(parts, folder, [edited])
     return parts
 
 
 def _add_folder(parts: Parts, folder: Path, *, has_plugins: bool = False) -> None:
     file = find_kustomization(folder)
-    if file is None or folder in parts.folders:
-        return
+    if file and folder not in parts.folders:
+        _add_kustomization(parts, folder, read_mappings(file), has_plugins=has_plugins)
+
+
+def _add_kustomization(parts: Parts, folder: Path, values: list[dict[str, Any]], *, has_plugins: bool = False) -> None:
     parts.folders.append(folder)
-    for value in read_mappings(file):
+    for value in values:
         parts.has_generators |= bool(value.get("helmCharts") or value.get("generators"))
-        parts.charts += _find_charts(folder, value)
+        parts.charts += find_charts(folder, value)
         _add_fields(parts, folder, value, has_plugins=has_plugins)
 
 
-def _find_charts(folder: Path, kustomization: dict[str, Any]) -> Iterator[tuple[Path, dict[str, Any]]]:
+def find_charts(folder: Path, kustomization: dict[str, Any]) -> Iterator[tuple[Path, dict[str, Any]]]:
+    """Yield each entry of `helmCharts`, with the folder in which kustomize looks for its chart."""
     entries = kustomization.get("helmCharts")
     if not isinstance(entries, list):
         return
@@ -96,12 +125,15 @@ def _add_fields(parts: Parts, folder: Path, value: Any, *, has_plugins: bool = F
                 parts.remote += INLINE_URL.findall(name)
         elif os.path.isdir(path := Path(os.path.realpath(folder / name))):
             _add_folder(parts, path, has_plugins=is_plugin)
-        elif key in RESOURCES and not is_plugin:
-            parts.resources.append(path)
-        elif path not in parts.others:
-            parts.others.append(path)
-            if is_plugin:
-                _add_fields(parts, folder, read_mappings(path))
+        else:
+            if not path.is_relative_to(folder) and os.path.isfile(path):
+                parts.outside.append(path)
+            if key in RESOURCES and not is_plugin:
+                parts.resources.append(path)
+            elif path not in parts.others:
+                parts.others.append(path)
+                if is_plugin:
+                    _add_fields(parts, folder, read_mappings(path))
 
 
 def _find_texts(value: Any, key: str) -> Iterator[tuple[str, str]]:

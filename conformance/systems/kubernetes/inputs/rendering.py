@@ -25,12 +25,19 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, ChartStore, Unavailable, assemble, list_missing
+from kubeproof.conformance.systems.kubernetes.inputs.charts import (
+    ChartStore,
+    Incomplete,
+    Unavailable,
+    assemble,
+    list_missing,
+)
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE, Overlay, explain_remote
 
 POLL_S = 0.2
 ERROR_MAX = 400
@@ -41,8 +48,15 @@ WITHHELD = {
     "is not in or below": ("it reads a file outside of its folder", "--load-restrictor LoadRestrictionsNone"),
 }
 """What kustomize says of a kustomization that Argo CD or Flux may build all the same, what that means, and the option for it."""
+NEEDS_PLUGIN = "external plugins disabled"
+NEEDS_OBJECT = re.compile("cannot merge or replace|does not match a config|nothing selected|no matches for|cannot be mapped")
+"""What kustomize says if a generator, `replicas`, a replacement, a patch or a variable names an absent object."""
 SCHEMA = "values.schema.json"
 REMOTE_SCHEMA = re.compile(rb'"\$(?:ref|dynamicRef)"\s*:\s*"http|"\$(?:schema|id)"\s*:\s*"https?:(?!//json-schema\.org/)')
+ACTION = re.compile(rb"\{\{.{0,9999}?\}\}", re.DOTALL)
+CALL = rb"(?:(?<=[{(|])|(?<=[-{(|=]\s))"
+REQUIRED = re.compile(CALL + rb'required\s+(?:"(?:[^"\\]|\\.)*+"|`[^`]*+`|\((?:[^()]|\([^()]*+\))*+\)|\$\w+)')
+FAIL = re.compile(CALL + rb"fail\b")
 
 OFFLINE_HELM = """#!/bin/sh
 for word; do
@@ -57,7 +71,6 @@ echo "kubeproof downloads nothing, but kustomize has called helm $*" >&2
 exit 1
 """
 """Stands in for Helm when kustomize calls it, so that no chart is pulled, and no name of a release becomes an option."""
-ADVICE = "render it yourself: pipe the output to `kubeproof manifests -`, or give a `command` in kubeproof.toml"
 
 
 class Chart(NamedTuple):
@@ -72,6 +85,8 @@ class Chart(NamedTuple):
     release: str = "release-name"
     location: Location | None = None
     """Where the repository refers to the chart, if it is a remote one. Its objects count as written there."""
+    fills_required: bool = False
+    """Whether each value that a template requires, and that is empty, gets a placeholder."""
 
 
 def render_chart(
@@ -93,6 +108,8 @@ def render_chart(
         if list_missing(folder):
             whole = Path(scratch, "chart")
             assemble(folder, whole, store)
+        if chart.fills_required:
+            whole = _fill_required(whole, Path(scratch, "filled"))
         key = repr((chart._replace(location=None), digest_files([whole, *map(Path, chart.values)])))
         if key not in store.renderings:
             store.renderings[key] = _run_helm(chart, whole, Path(scratch), limits)
@@ -102,11 +119,27 @@ def render_chart(
     )
 
 
+def _fill_required(chart: Path, copy: Path) -> Path:
+    """Return a copy of a chart without schemas, in which `required` has a default and `fail` does nothing."""
+
+    def relax(action: re.Match[bytes]) -> bytes:
+        return FAIL.sub(b'and "" ', REQUIRED.sub(b'default "placeholder"', action[0]))
+
+    for file in walk_files(chart):
+        target = copy / file.relative_to(chart)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        if "templates" in file.relative_to(chart).parts:
+            target.write_bytes(ACTION.sub(relax, file.read_bytes()))
+        elif file.name != SCHEMA:
+            target.symlink_to(file.absolute())
+    return copy
+
+
 def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes:
     """Render a chart, of which `whole` is a copy with all dependencies."""
     file, line = chart.location or (str(Path(chart.folder, CHART)), None)
     if not shutil.which("helm"):
-        raise InvalidInput(file, line, "cannot be rendered: install helm on the PATH, or give the output of `helm template`")
+        raise Incomplete(file, line, "cannot be rendered: install helm on the PATH, or give the output of `helm template`")
     files = [*chart.values]
     for number, text in enumerate(chart.inline):
         files.append(str(scratch / f"values-{number}.yaml"))
@@ -127,60 +160,64 @@ def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes
 def render_kustomization(folder: str, limits: Limits) -> Printed:
     """Return the manifests of a kustomization. Raises InvalidInput and LimitReached."""
     file = str(find_kustomization(Path(folder)))
-    return _run_kustomize(folder, read_parts(Path(folder)), [], file, None, limits)
+    parts = read_parts(Path(folder))
+    return _locate_objects(_run_kustomize(folder, parts, [], file, None, limits), parts, Location(file, 1))
 
 
-def render_overlay(kustomization: Mapping[str, Any], root: Path, location: Location, limits: Limits) -> Printed:
-    """Return the manifests of a kustomization that Flux or Argo CD would generate. Raises InvalidInput and LimitReached.
-
-    Its `resources` and `components` are Paths. As with these tools, it may read any file below `root`.
-    """
+def render_overlay(overlay: Overlay, root: Path, location: Location, limits: Limits) -> Printed:
+    """Return the manifests of an overlay, which may read any file below `root`. Raises InvalidInput and LimitReached."""
+    parts = overlay.parts
+    whole_root = root.resolve()
+    for path in (*parts.folders, *parts.resources, *parts.others):
+        if not path.is_relative_to(whole_root) and os.path.exists(path):
+            raise InvalidInput(*location, f"expected files of the repository, got {path}")
     with TemporaryDirectory(prefix="kubeproof-") as name:
         scratch = Path(name).resolve()
-        text = json.dumps(kustomization, default=lambda path: os.path.relpath(path.resolve(), scratch))
-        (scratch / "kustomization.yaml").write_text(text)
-        parts = read_parts(scratch)
-        whole_root = root.resolve()
-        for path in (*parts.folders[1:], *parts.resources, *parts.others):
-            if not path.is_relative_to(whole_root) and os.path.exists(path):
-                raise InvalidInput(*location, f"expected files of the repository, got {path}")
+        mirror = scratch / "mirror"
+        folder = overlay.write_mirror(mirror)
+        remaining = read_parts(folder) if parts.remote else parts
         options = ["--load-restrictor=LoadRestrictionsNone"]
         if parts.charts:
-            _require_charts(parts, location)
             helm = scratch / "helm"
-            helm.write_text(OFFLINE_HELM % " ".join(_choose_schema_options([folder for folder, _ in parts.charts])))
+            helm.write_text(OFFLINE_HELM % " ".join(_choose_schema_options([chart for chart, _ in parts.charts])))
             helm.chmod(0o700)
             options += ["--enable-helm", f"--helm-command={helm}"]
-        return _run_kustomize(str(scratch), parts, options, *location, limits)
+        try:
+            printed = _run_kustomize(str(folder), remaining, options, *location, limits, str(mirror))
+        except InvalidInput as error:
+            if overlay.omission and NEEDS_OBJECT.search(str(error.__cause__)):
+                raise overlay.omission.error from None
+            raise
+    return _locate_objects(printed, parts, location)
 
 
-def reject_remote(url: str, file: str, line: int | None = None) -> Unavailable:
-    """Return the error for a kustomization that loads a URL."""
-    return Unavailable(file, line, f"it needs {url}, and kubeproof downloads nothing; {ADVICE}")
+def _find_kustomize() -> list[str]:
+    """Return the command that builds a kustomization, or nothing if none is installed."""
+    if shutil.which("kustomize"):
+        return ["kustomize", "build"]
+    return ["kubectl", "kustomize"] if shutil.which("kubectl") else []
 
 
-def _require_charts(parts: Parts, location: Location) -> None:
-    for folder, entry in parts.charts:
-        if entry.get("repo") and not os.path.isdir(folder):
-            wanted = ChartName(folder.name, str(entry.get("version") or ""), str(entry["repo"]))
-            command = f"{wanted.pull_command} --untar --untardir {shlex.quote(os.path.relpath(folder.parent))}"
-            raise Unavailable(*location, f"the chart {wanted.name} is not on this machine; run `{command}` first")
-
-
-def _run_kustomize(folder: str, parts: Parts, options: Sequence[str], file: str, line: int | None, limits: Limits) -> Printed:
-    program = ["kustomize", "build"] if shutil.which("kustomize") else ["kubectl", "kustomize"]
-    arguments = [*program, _format_path_argument(folder), *options]
-    command = shlex.join(arguments)
+def _run_kustomize(
+    folder: str, parts: Parts, options: Sequence[str], file: str, line: int | None, limits: Limits, mirror: str = ""
+) -> Printed:
     if parts.remote:
-        raise reject_remote(parts.remote[0], file, line)
-    if not shutil.which(program[0]):
-        raise InvalidInput(file, line, f"cannot be rendered: install kustomize or kubectl on the PATH, or {ADVICE}")
+        raise Unavailable(file, line, explain_remote(parts.remote[0]))
+    if not (program := _find_kustomize()):
+        raise Incomplete(file, line, f"cannot be rendered: install kustomize or kubectl on the PATH, or {ADVICE}")
+    arguments = [*program, _format_path_argument(folder), *options]
+    command = shlex.join(arguments).replace(mirror, "")
     try:
-        text = run_program(arguments, limits, ISOLATED)
+        return Printed(command, run_program(arguments, limits, ISOLATED))
     except InvalidInput as error:
-        raise InvalidInput(file, line, _explain_failure(error.args[2], command)) from None
+        if NEEDS_PLUGIN in error.args[2]:
+            raise Unavailable(file, line, f"it needs a plugin of kustomize; {ADVICE}") from error
+        raise InvalidInput(file, line, _explain_failure(error.args[2].replace(mirror, ""), command)) from error
+
+
+def _locate_objects(printed: Printed, parts: Parts, default: Location) -> Printed:
     written = SourceIndex(parts.resources)
-    return Printed(command, text, lambda kind, name, _: written.locate(kind, name) or Location(file, line or 1))
+    return printed._replace(locate=lambda kind, name, _: written.locate(kind, name) or default)
 
 
 def _explain_failure(problem: str, command: str) -> str:
@@ -243,22 +280,22 @@ def _format_path_argument(path: str) -> str:
 
 def _choose_schema_options(charts: Sequence[Path]) -> list[str]:
     """Return the option that keeps Helm from downloading what a schema refers to, if one does. Helm before 3.16 lacks it."""
-    is_remote = any(REMOTE_SCHEMA.search(schema) for chart in charts for schema in _read_schemas(chart))
+    is_remote = any(REMOTE_SCHEMA.search(schema) for chart in charts for schema in read_chart_files(chart, (SCHEMA,)))
     return ["--skip-schema-validation"] if is_remote else []
 
 
-def _read_schemas(chart: Path) -> Iterator[bytes]:
-    """Yield the schemas of a chart and of its dependencies. What is unreadable is for Helm to report."""
+def read_chart_files(chart: Path, endings: tuple[str, ...]) -> Iterator[bytes]:
+    """Yield some files of a chart and of its dependencies. What is unreadable is for Helm to report."""
     for file in walk_files(chart):
         with suppress(OSError, tarfile.TarError, EOFError):
-            if file.name == SCHEMA:
+            if file.name.endswith(endings):
                 yield file.read_bytes()
             elif file == chart or file.suffix == ".tgz":
-                yield from _read_packed_schemas(file)
+                yield from _read_packed_files(file, endings)
 
 
-def _read_packed_schemas(path: Path) -> Iterator[bytes]:
+def _read_packed_files(path: Path, endings: tuple[str, ...]) -> Iterator[bytes]:
     with tarfile.open(path) as archive:
         for member in archive:
-            if member.name.endswith(SCHEMA) and (file := archive.extractfile(member)):
+            if member.name.endswith(endings) and (file := archive.extractfile(member)):
                 yield file.read()

@@ -26,9 +26,11 @@ RECREATED = {
     HOOK: "",
     "argocd.argoproj.io/hook": "",
     "argocd.argoproj.io/sync-options": "force=true",
-    "kustomize.toolkit.fluxcd.io/force": "enabled",
 }
 """The annotations that make a tool recreate an object instead of updating it, each with a substring of the value."""
+FORCED = {"kustomize.toolkit.fluxcd.io/force": "enabled"}
+"""Flux recreates such an object, but only once the server has rejected the change of an immutable field."""
+CREATED_ONCE = {"kustomize.toolkit.fluxcd.io/ssa": "ifnotpresent"}
 FIELDS_SHOWN = 5
 REPLACEMENTS = {
     "StatefulSet": "first delete the StatefulSet with --cascade=orphan, which leaves its pods and claims as they are",
@@ -44,7 +46,7 @@ class NotReplaced(InvalidInput):
 
 def require_update(deployed: Found, new: Found, classes: Iterable[Found], release: Release) -> None:
     """Raise NotReplaced if the API server rejects the update. Admission reads the `classes` of storage, priority and runtime."""
-    if _is_recreated(deployed, new):
+    if _is_recreated(deployed, new) or has_annotation(new.value, CREATED_ONCE):
         return
     server = admission.start_server(release)
     for class_ in classes:
@@ -62,7 +64,12 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found], releas
     response = _try_update(server, path, value)
     if response.code < 300:
         return
-    error = admission.make_rejection_error(new, response, "cannot replace the deployed version: ")
+    prefix = "cannot replace the deployed version: "
+    if has_annotation(new.value, FORCED):
+        if new.kind.name not in (*REPLACEMENTS, "Deployment", "DaemonSet"):
+            return
+        prefix = f"Flux's force deletes it with its pods or data, since it {prefix}"
+    error = admission.make_rejection_error(new, response, prefix)
     fields = [*_find_rejected(server, path, live, value, response)]
     if not fields or not _can_be_created(server, new, value):
         raise NotReplaced(*error.args, source=error.source)

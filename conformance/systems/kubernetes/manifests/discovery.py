@@ -6,9 +6,11 @@ This happens at each run, so a new chart, overlay or Application is checked with
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from fnmatch import fnmatchcase
+from pathlib import Path
 
 import msgspec
 
@@ -23,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import (
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import Overlay
 from kubeproof.conformance.systems.kubernetes.manifests.reading import NAMED_MAX
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -46,9 +49,20 @@ def discover(settings: Settings, limits: Limits, store: ChartStore, checkout: Ch
         names = [application.name, *application.chart.values] if application.chart else [application.name]
         if all(map(is_wanted, names)) and (files or application.chart or application.kustomization or settings.command):
             found.append(replace(application, files=files, namespace=settings.namespace))
-    if deployed := [each for each in follow_owners(found, settings.files, limits, store, checkout) if is_wanted(each.name)]:
+    followed = _add_remote_parts(follow_owners(found, settings.files, limits, store, checkout))
+    if deployed := [each for each in followed if is_wanted(each.name)]:
         return deployed
     raise InvalidInput("--exclude", None, f"expected it to leave something of {settings.subject}")
+
+
+def _add_remote_parts(applications: Sequence[Application]) -> Iterator[Application]:
+    """Yield the applications, and after a kustomization without an owner what stands for its remote parts."""
+    for application in applications:
+        yield application
+        if application.kustomization and not application.error:
+            with suppress(InvalidInput):  # Rendering it reports that.
+                if omission := Overlay(Path(application.kustomization)).omission:
+                    yield application.make_part(omission)
 
 
 def find_versions(settings: Settings, limits: Limits) -> Versions:

@@ -270,7 +270,7 @@ def _assume_deployer(decoder: Decoder) -> Deployer:
     if deployer.tool == "argocd":
         decoder.remarks["deployer"] = "Argo CD applies the manifests, and waits for each phase and sync wave"
     elif any(is_hook(value, deployer) and is_applied(value, deployer) for value in values):
-        decoder.remarks["deployer"] = "Helm applies the manifests and runs their hooks, with --wait"
+        decoder.remarks["deployer"] = "Helm applies the manifests and runs their hooks, without --wait"
     return deployer
 
 

@@ -4,6 +4,8 @@
     builds                  what is rendered for one object, and how a URL and a path lead to a local folder
     flux  substitution      Kustomizations with their variables, and HelmReleases
     ignoring  dependencies  their .sourceignore and dependsOn
+    controllers             what depends on the installed version of Flux
+    editing                 how both tools edit a kustomization
     argo                    Applications
     generators  templates   ApplicationSets
     neighbours              gives an application what its pods need of the others in its cluster

@@ -7,33 +7,49 @@ tells what it depends on, and `verify --base` can tell whether a pull request ha
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+import re
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any, TypeVar
 
 import msgspec
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import is_manifest
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, ChartStore, Unavailable, list_chart_folders
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, name_repository
+from kubeproof.conformance.systems.kubernetes.inputs.charts import (
+    ChartName,
+    ChartStore,
+    Incomplete,
+    Unavailable,
+    list_chart_folders,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.checkouts import (
+    Checkout,
+    list_absent_submodules,
+    list_ignored,
+    name_repository,
+)
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
+from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Manifest, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_overlay
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.inputs.upgrades import render_release
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 Decoded = TypeVar("Decoded")
 DEFAULT_BRANCHES = ("", "HEAD", "main", "master")
+ARGO_SETTINGS = re.compile(rb"kustomize\.?[bB]uildOptions")
+IS_NAMESPACED = {(kind.group, kind.name): kind.namespaced for kind in KINDS}
 API_VERSIONS = "--api-versions=" + ",".join(sorted({f"{kind.api_version}/{kind.name}" for kind in KINDS}))
 """Both tools tell a chart the kinds of the cluster, while `helm template` alone knows only the groups."""
 
 
-@dataclass(slots=True)
+@dataclass
 class Repository:
     """The files in which owners are followed."""
 
@@ -46,6 +62,41 @@ class Repository:
     """The names by which its owners certainly refer to it. A fork or a copy without git has none."""
     guesses: dict[str, Path] = field(default_factory=dict)
     """The names that are taken for it since their paths exist, each with the folder at which those start."""
+
+    def is_ignored(self, path: Path) -> bool:
+        """Whether git ignores a file, so that no deployer gets it."""
+        whole = Path(os.path.abspath(path))
+        return not self._ignored.isdisjoint([whole, *whole.parents])
+
+    @cached_property
+    def files(self) -> list[Path]:
+        """All its files."""
+        found = []
+        for folder, inner, names in os.walk(self.checkout.root):
+            self.limits.check()
+            inner[:] = [name for name in inner if name != ".git" and not self.is_ignored(Path(folder, name))]
+            found += [Path(folder, name) for name in names]
+        return found
+
+    @cached_property
+    def argo_settings(self) -> list[bytes]:
+        """The texts that give Argo CD options for kustomize: its ConfigMap, a patch for that, or values of its chart."""
+        texts = []
+        for file in self.files:
+            if file.suffix in (*SUFFIXES, ".tf") and file.is_file():
+                with suppress(OSError):
+                    texts += filter(ARGO_SETTINGS.search, [file.read_bytes()])
+        return texts
+
+    @cached_property
+    def absent_submodules(self) -> list[Path]:
+        """The folders of the submodules that are not checked out."""
+        return list_absent_submodules(self.checkout.root.resolve())
+
+    @cached_property
+    def _ignored(self) -> frozenset[Path]:
+        ignored = list_ignored(self.checkout.root.resolve())
+        return frozenset(path for path in ignored if not any(named.is_relative_to(path) for named in self.folders))
 
 
 @dataclass(slots=True)
@@ -67,8 +118,7 @@ class Build:
     definition: list[Manifest] = field(default_factory=list)
     assumptions: list[str] = field(default_factory=list)
     refusals: list[Refusal] = field(default_factory=list)
-    omissions: list[tuple[Path, InvalidInput]] = field(default_factory=list)
-    """The kustomizations below its folder that cannot be built, each with the reason."""
+    omissions: list[Omission] = field(default_factory=list)
     chart: Chart | None = None
     """The chart whose output the manifests are."""
     deployer: Deployer | None = None
@@ -117,6 +167,7 @@ class Build:
         found = Path(os.path.relpath(folder / path.lstrip("/")))
         if "\0" in path or not Path(os.path.realpath(found)).is_relative_to(self.root.resolve()):
             raise self.owner.invalid(f"expected a path inside the repository, got {path!r}", "spec")
+        self._require_checked_out([found])
         if is_required and not os.path.exists(found):
             raise self.owner.invalid(f"expected {found} in the repository, there is none", "spec")
         return found
@@ -134,37 +185,48 @@ class Build:
         """Add the objects of a chart."""
         limits = self.repository.limits
         self.chart = chart._replace(options=(API_VERSIONS, *chart.options))
-        self.manifests += read_manifests([render_chart(self.chart, limits, None, self.namespace, self.repository.store)], limits)
+        render = render_release if self.deployer and self.deployer.tool == "helm" else render_chart
+        self.manifests += read_manifests([render(self.chart, limits, None, self.namespace, self.repository.store)], limits)
 
-    def add_overlay(self, resources: Sequence[Path], fields: Mapping[str, Any]) -> None:
-        """Add the objects of files and kustomizations, after the changes in the `fields` of a kustomization."""
-        for path in (*resources, *fields.get("components", ())):
-            self.sources += read_parts(path).list_files() or [path]
+    def open_kustomization(self, folder: Path) -> Json:
+        """Return the fields of a kustomization."""
+        self.sources += filter(None, [find_kustomization(folder)])
+        return read_kustomization(folder)
+
+    def add_overlay(self, folder: Path, edited: Json) -> Overlay:
+        """Add the objects of a folder, as if it had the `edited` kustomization."""
+        self.sources += read_parts(folder, edited).list_files()
+        self._require_checked_out(self.sources)
+        overlay = Overlay(folder, edited)
         limits = self.repository.limits
-        changes = {name: value for name, value in fields.items() if value}
-        if not changes:  # These files need no program, and keep their exact lines.
-            self.manifests += read_manifests([str(path) for path in resources if path.is_file()], limits)
-            resources = [path for path in resources if path.is_dir()]
-        if resources:
-            printed = render_overlay({"resources": resources, **changes}, self.root, self.location, limits)
-            self.manifests += read_manifests([printed], limits)
-
-    def select_manifests(self, files: Iterable[Path]) -> list[Path]:
-        """Return the files that have objects, or that are broken."""
-        selected = []
-        for file in files:
-            try:
-                if any(is_manifest(document.value) for document in read_documents(str(file), self.repository.limits)):
-                    selected.append(file)
-            except InvalidInput:
-                selected.append(file)
-        return selected
+        self.manifests += read_manifests([render_overlay(overlay, self.root, self.location, limits)], limits)
+        self.omissions += filter(None, [overlay.omission])
+        return overlay
 
     def annotate(self, name: str, text: str) -> None:
         """Give all objects the annotation that says for one object what the owner says for all."""
+        self.manifests = [
+            each.replace_annotations(get_mapping(each.metadata, "annotations") | {name: text}) for each in self.manifests
+        ]
+
+    def drop_annotations(self, *prefixes: str) -> None:
+        """Remove the annotations that only other deployers obey."""
         for position, manifest in enumerate(self.manifests):
-            metadata = manifest.metadata | {"annotations": {name: text} | get_mapping(manifest.metadata, "annotations")}
-            self.manifests[position] = manifest.rewrite(manifest.value | {"metadata": metadata})
+            annotations = get_mapping(manifest.metadata, "annotations")
+            kept = {name: text for name, text in annotations.items() if not (name.startswith(prefixes) and isinstance(text, str))}
+            if kept != annotations:
+                self.manifests[position] = manifest.replace_annotations(kept)
+
+    def refuse(self, manifest: Manifest, problem: str) -> None:
+        """Record that the deployer certainly refuses an object."""
+        origin = manifest.origin
+        self.refusals.append(Refusal(refer_to(manifest), origin.file, origin.line, f"{manifest}: {problem}", is_certain=True))
+
+    def _require_checked_out(self, paths: Sequence[Path]) -> None:
+        for folder in self.repository.absent_submodules:
+            if any(Path(os.path.abspath(path)).is_relative_to(folder) for path in paths):
+                problem = f"it needs the submodule {os.path.relpath(folder)}; run `git submodule update --init --recursive`"
+                raise Incomplete(*self.location, problem)
 
     def _guess_root(self, name: str, path: str) -> Path | None:
         if path.strip("./"):

@@ -33,7 +33,7 @@ def check_dependencies(
     is_rendered = not any(application.error for application in applications)
     for application in applications:
         owner = application.owner
-        if owner is None:
+        if owner is None or application.part_of:
             yield application
             continue
         if _waits_for_itself(owner, known):

@@ -3,25 +3,33 @@
 from __future__ import annotations
 
 import json
+import os
 from base64 import b64decode
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
 from pathlib import Path
 from posixpath import normpath
 from tempfile import TemporaryDirectory
+from typing import Literal
 
 from msgspec import Struct
 
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, get_mapping, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, decode_spec, refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, get_mapping, list_mappings, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, Build, decode_spec, refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import find_post_render_strategy, is_substitution_strict
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import append_entries, merge_image, set_texts
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.ignoring import is_ignored
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import list_unset, substitute
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, reject_remote, render_overlay
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import FIELDS, find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay, format_json
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_overlay
+from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 BOOTSTRAPPED = "flux-system"
@@ -37,6 +45,7 @@ class _Reference(Struct, rename="camel", frozen=True):
     optional: bool = False
     values_key: str = "values.yaml"
     target_path: str = ""
+    literal: bool = False
 
     def resolve(self, user: Manifest) -> Ref:
         return Ref(self.kind, self.namespace or refer_to(user).namespace, self.name)
@@ -62,6 +71,7 @@ class _ArtifactGenerator(Struct, rename="camel", frozen=True):
 class _PostBuild(Struct, rename="camel", frozen=True):
     substitute: dict[str, str] = {}
     substitute_from: list[_Reference] = []
+    substitute_strategy: str = ""
 
 
 class _Patches(Struct, rename="camel", frozen=True, kw_only=True):
@@ -70,11 +80,16 @@ class _Patches(Struct, rename="camel", frozen=True, kw_only=True):
     patches_json6902: list[Json] = []
     images: list[Json] = []
 
-    def make_fields(self) -> Json:
-        """Return them as fields of a kustomization."""
-        patches = [*self.patches, *[{"patch": json.dumps(patch)} for patch in self.patches_strategic_merge]]
-        patches += [patch | {"patch": json.dumps(patch.get("patch"))} for patch in self.patches_json6902]
-        return {"patches": patches, "images": self.images}
+    def edit(self, kustomization: Json) -> None:
+        """Write them into a kustomization."""
+        append_entries(
+            kustomization,
+            patches=self.patches,
+            patchesStrategicMerge=[f"---\n{format_json(patch)}" for patch in self.patches_strategic_merge],
+            patchesJson6902=[patch | {"patch": format_json(patch.get("patch"))} for patch in self.patches_json6902],
+        )
+        for image in self.images:
+            merge_image(kustomization, image)
 
 
 class _Kustomization(_Patches, frozen=True):
@@ -97,11 +112,13 @@ class _HelmChart(Struct, rename="camel", frozen=True):
     version: str = ""
     values_files: list[str] = []
     values_file: str = ""
+    reconcile_strategy: str = "ChartVersion"
     ignore_missing_values_files: bool = False
 
 
 class _Action(Struct, rename="camel", frozen=True):
     disable_wait: bool = False
+    disable_wait_for_jobs: bool = False
     disable_hooks: bool = False
 
 
@@ -113,6 +130,7 @@ class _HelmRelease(Struct, rename="camel", frozen=True):
     values: Json = {}
     values_from: list[_Reference] = []
     post_renderers: list[dict[str, _Patches]] = []
+    post_render_strategy: Literal["nohooks", "combined", "separate"] | None = None
     install: _Action = _Action()
     upgrade: _Action = _Action()
 
@@ -138,18 +156,14 @@ def build_kustomization(build: Build) -> None:
     folder = _find_path(build, spec.source_ref.resolve(build.owner), spec.path)
     if not folder.is_dir():
         raise build.owner.invalid(f"spec.path: expected a folder, got {spec.path}", "spec", "path")
-    fields = spec.make_fields() | {
-        "namespace": spec.target_namespace,
-        "namePrefix": spec.name_prefix,
-        "nameSuffix": spec.name_suffix,
-    }
-    components = [build.resolve(path, folder, is_required=not spec.ignore_missing_components) for path in spec.components]
-    fields["components"] = [*filter(Path.exists, components)]
-    build.add_overlay([folder] if _has_kustomization(build, folder) else [*_scan(build, folder)], fields)
+    _add_folder(build, spec, folder)
     _require_in_artifact(build, build.sources)
     build.manifests = [*map(_strip_encryption, build.manifests)]
     _substitute_variables(build, spec.post_build)
     _add_common_annotations(build)
+    _require_namespaces(build)
+    build.drop_annotations("helm.sh/", "argocd.argoproj.io/")
+    build.manifests = [*map(_copy_policy_labels, build.manifests)]
     if spec.force:
         build.annotate(f"{PREFIX}/force", "enabled")
     if not spec.prune:
@@ -160,7 +174,9 @@ def build_release(build: Build) -> None:
     """Render a HelmRelease. Raises InvalidInput and LimitReached."""
     spec = decode_spec(build.owner, _HelmRelease)
     waits = not (spec.install.disable_wait and spec.upgrade.disable_wait)
-    build.deployer = Deployer("helm", waits, runs_hooks=not (spec.install.disable_hooks and spec.upgrade.disable_hooks))
+    runs_hooks = not (spec.install.disable_hooks and spec.upgrade.disable_hooks)
+    waits_for_jobs = any(not (action.disable_wait or action.disable_wait_for_jobs) for action in (spec.install, spec.upgrade))
+    build.deployer = Deployer("helm", waits, runs_hooks, waits_for_jobs)
     build.namespace = spec.target_namespace or refer_to(build.owner).namespace
     _read_common_fields(build)
     texts = [(reference, _read_data(build, reference)) for reference in spec.values_from]
@@ -176,6 +192,8 @@ def build_release(build: Build) -> None:
             raise build.make_unavailable(f"its values come from {what}, which the repository lacks in plain text")
         elif not reference.target_path:
             inline.append(text)
+        elif reference.literal:
+            options.append(f"--set-literal={reference.target_path}={text}")
         elif text.startswith(("'", '"')) and text.endswith(text[0]):
             options.append(f"--set-string={reference.target_path}={text[1:-1]}")
         else:
@@ -184,8 +202,61 @@ def build_release(build: Build) -> None:
     build.add_chart(chart._replace(inline=tuple(inline), options=tuple(options), release=_name_release(build.owner, spec)))
     for renderer in spec.post_renderers:
         if build.manifests and "kustomize" in renderer:
-            _post_render(build, renderer["kustomize"])
+            _post_render(build, renderer["kustomize"], spec.post_render_strategy or find_post_render_strategy(build.known))
     _add_common_annotations(build)
+    build.drop_annotations(PREFIX, "argocd.argoproj.io/")
+
+
+def _add_folder(build: Build, spec: _Kustomization, folder: Path) -> None:
+    """Build a folder as `GenerateManifest` and `SecureBuild` do."""
+    files = []
+    if _has_kustomization(build, folder):
+        # Flux decodes the file leniently, and writes it anew.
+        kustomization = {name: part for name, part in build.open_kustomization(folder).items() if name in FIELDS}
+        kustomization["resources"] = kustomization.get("resources") or []
+        for image in list_mappings(kustomization, "images"):
+            image.update({name: str(part) for name, part in image.items() if isinstance(part, int | float)})
+    else:
+        files = [*_scan(build, folder)]
+        kustomization = {"resources": [f"./{os.path.relpath(path, folder)}" for path in files]}
+    set_texts(kustomization, namespace=spec.target_namespace, namePrefix=spec.name_prefix, nameSuffix=spec.name_suffix)
+    spec.edit(kustomization)
+    is_required = not spec.ignore_missing_components
+    append_entries(
+        kustomization,
+        components=[path for path in spec.components if build.resolve(path, folder, is_required=is_required).exists()],
+    )
+    overlay = build.add_overlay(folder, kustomization)
+    if overlay.has_plugins or overlay.parts.charts:
+        build.refuse(build.owner, "Flux runs kustomize without plugins and helmCharts; use its decryption, or a HelmRelease")
+    _restore_lines(build, files)
+
+
+def _restore_lines(build: Build, files: Iterable[Path]) -> None:
+    """Let the objects that kustomize has not changed keep the line of each field."""
+    written = {}
+    for file in filter(Path.is_file, files):
+        with suppress(InvalidInput):
+            written |= {refer_to(each): each for each in read_manifests([str(file)], build.repository.limits)}
+    for position, manifest in enumerate(build.manifests):
+        if (source := written.get(refer_to(manifest))) and source.value == manifest.value:
+            build.manifests[position] = source
+
+
+def _require_namespaces(build: Build) -> None:
+    """Refuse the objects that lack a namespace. The scope of a custom kind is known only for those of Flux."""
+    for manifest in build.manifests:
+        group = get_api_group(manifest)
+        is_namespaced = IS_NAMESPACED.get((group, manifest.value["kind"]), group.endswith(".toolkit.fluxcd.io"))
+        if is_namespaced and not manifest.metadata.get("namespace"):
+            build.refuse(manifest, "Flux has no default namespace; set metadata.namespace, or targetNamespace")
+
+
+def _copy_policy_labels(manifest: Manifest) -> Manifest:
+    """Return an object with annotations for `force` and `prune`, which Flux also reads from labels."""
+    labels = get_mapping(manifest.metadata, "labels")
+    policies = {name: labels[name] for name in (f"{PREFIX}/force", f"{PREFIX}/prune") if name in labels}
+    return manifest.replace_annotations(get_mapping(manifest.metadata, "annotations") | policies) if policies else manifest
 
 
 def _strip_encryption(manifest: Manifest) -> Manifest:
@@ -265,17 +336,31 @@ def _trace_artifact(build: Build, ref: Ref, path: str) -> tuple[Ref, str]:
 
 def _scan(build: Build, folder: Path) -> Iterator[Path]:
     """Yield the resources of the kustomization that Flux generates for a folder without one."""
-    for path in sorted(folder.glob("[!.]*")):
+    for path in sorted(folder.iterdir()):
+        if path.name == ".git" or build.repository.is_ignored(path):
+            continue
         if not path.is_dir():
             if path.suffix in (".yaml", ".yml") and not is_ignored(path, build.root, build.ignore):
-                yield from build.select_manifests([path])
-        elif not _has_kustomization(build, path):
-            if not path.is_symlink():
-                yield from _scan(build, path)
-        elif remote := read_parts(path).remote:
-            build.omissions.append((path, reject_remote(remote[0], str(find_kustomization(path)))))
-        else:
-            yield path
+                yield path
+        elif _has_kustomization(build, path):
+            if omission := _find_omission(build, path):
+                build.omissions.append(omission)
+            else:
+                yield path
+        elif not path.is_symlink():
+            yield from _scan(build, path)
+
+
+def _find_omission(build: Build, folder: Path) -> Omission | None:
+    """Return why a kustomization cannot be built without its remote parts, so that it does not hide the other folders."""
+    parts = read_parts(folder)
+    if parts.remote:
+        build.sources += parts.list_files()
+        try:
+            render_overlay(Overlay(folder), build.root, build.location, build.repository.limits)
+        except Unavailable as error:
+            return Omission(error, parts.list_files())
+    return None
 
 
 def _read_data(build: Build, reference: _Reference) -> dict[str, str | None] | None:
@@ -306,7 +391,7 @@ def _substitute_variables(build: Build, spec: _PostBuild) -> None:
             is_complete = False
             build.assumptions.append(f"{reference.resolve(build.owner)}, which the repository lacks, overrides no variable")
     variables |= spec.substitute
-    if is_complete and not variables:
+    if is_complete and not variables and spec.substitute_strategy != "Always":
         return
     for position, manifest in enumerate(build.manifests):
         marks = [get_mapping(manifest.metadata, field).get(f"{PREFIX}/substitute") for field in ("labels", "annotations")]
@@ -316,6 +401,11 @@ def _substitute_variables(build: Build, spec: _PostBuild) -> None:
                 rewritten = manifest.rewrite(value | {"kind": str(value["kind"])})
                 unset = list_unset(manifest.origin.text, variables) if is_complete else ()
                 build.manifests[position] = Manifest(rewritten.value, replace(rewritten.origin, unset_variables=unset))
+                plain = [name for name in unset if f"${{{name}}}" in manifest.origin.text]
+                if plain and is_substitution_strict(build.known):
+                    build.refuse(
+                        manifest, f"Flux fails on the unset ${{{plain[0]}}}; define it, or escape it as $${{{plain[0]}}}"
+                    )
 
 
 def _open_chart(build: Build, release: _HelmRelease) -> Chart:
@@ -343,6 +433,9 @@ def _open_chart(build: Build, release: _HelmRelease) -> Chart:
     else:
         chart = build.open_chart(_find_path(build, ref, spec.chart))
         _require_whole_chart(build, Path(chart.folder))
+        if spec.reconcile_strategy == "ChartVersion" and ref.kind != "ExternalArtifact":
+            # An edit is checked now, since it is part of the base by the time that the version changes.
+            build.assumptions.append(f"Flux deploys an edit of {chart.folder} only with its next version (reconcileStrategy)")
     files = [build.resolve(name, is_required=not spec.ignore_missing_values_files) for name in names]
     build.sources += files
     return chart._replace(values=tuple(str(file) for file in files if file.exists()))
@@ -359,15 +452,42 @@ def _name_release(owner: Manifest, spec: _HelmRelease) -> str:
     return name if len(name) <= RELEASE_NAME_MAX else f"{name[:40]}-{sha256(name.encode()).hexdigest()[:12]}"
 
 
-def _post_render(build: Build, patches: _Patches) -> None:
-    """Patch the output of a chart. Helm 3 does not pass hooks to a post-renderer."""
+def _post_render(build: Build, patches: _Patches, strategy: str | None) -> None:
+    """Patch the output of a chart. If the strategy is not known, it fails only if the old and the new default do."""
     hooks = [manifest for manifest in build.manifests if HOOK in get_mapping(manifest.metadata, "annotations")]
-    others = {refer_to(manifest): manifest for manifest in build.manifests if manifest not in hooks}
-    limits = build.repository.limits
-    with TemporaryDirectory(prefix="kubeproof-") as scratch:
-        file = Path(scratch, "chart.yaml")
-        file.write_text("".join(f"---\n{json.dumps(manifest.value)}\n" for manifest in others.values()))
-        printed = render_overlay({"resources": [file], **patches.make_fields()}, file.parent, build.location, limits)
-    patched = [others.get(refer_to(each), build.owner).rewrite(each.value) for each in read_manifests([printed], limits)]
-    build.manifests = [*patched, *hooks]
+    others = [manifest for manifest in build.manifests if manifest not in hooks]
     build.chart = None
+    match strategy:
+        case "combined":
+            build.manifests = _patch(build, patches, build.manifests)
+        case "separate":
+            build.manifests = [*_patch(build, patches, others), *_patch(build, patches, hooks)]
+        case "nohooks":
+            build.manifests = [*_patch(build, patches, others), *hooks]
+        case _:
+            try:
+                _post_render(build, patches, "combined")
+            except InvalidInput:
+                _post_render(build, patches, "nohooks")
+
+
+def _patch(build: Build, patches: _Patches, manifests: Sequence[Manifest]) -> list[Manifest]:
+    """Return the patched objects. A hook may occur twice, for installations and for upgrades, and then has two builds."""
+    if not manifests:
+        return []
+    by_ref = {refer_to(manifest): manifest for manifest in manifests}
+    kustomization = {"resources": ["chart.yaml"]}
+    patches.edit(kustomization)
+    limits = build.repository.limits
+
+    def run(objects: dict[Ref, Manifest]) -> list[Manifest]:
+        with TemporaryDirectory(prefix="kubeproof-") as scratch:
+            text = "".join(f"---\n{format_json(manifest.value)}\n" for manifest in objects.values())
+            Path(scratch, "chart.yaml").write_bytes(text.encode(errors="replace"))
+            printed = render_overlay(Overlay(Path(scratch), kustomization), Path(scratch), build.location, limits)
+        return [objects.get(refer_to(each), build.owner).rewrite(each.value) for each in read_manifests([printed], limits)]
+
+    patched = run(by_ref)
+    if twins := {refer_to(each): each for each in manifests if by_ref[refer_to(each)] is not each}:
+        patched += [each for each in run(by_ref | twins) if refer_to(each) in twins]
+    return patched

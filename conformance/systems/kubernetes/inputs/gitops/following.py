@@ -29,12 +29,14 @@ from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, CHART, Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops import argo, flux, generators
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository, refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import find_unknown_fields
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.dependencies import check_dependencies
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import share_objects
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.projects import check_project
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import find_decisive
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -238,6 +240,9 @@ class _Cluster:
             return  # The root deploys itself, and that version has all patches and variables.
         self._followed.add(key)
         build = Build(owner, self._repository, self._known, {name for parent in parents for name in parent.unresolved})
+        # Helm and Argo CD may apply on the client, and then the server drops unknown fields.
+        if ref.kind in ("Kustomization", "HelmRelease") and all(each.owner.value["kind"] == "Kustomization" for each in parents):
+            build.refusals += find_unknown_fields(owner, self._known)
         error = None
         try:
             _render(build, len(parents))
@@ -267,11 +272,9 @@ class _Cluster:
         )
         applications = self.applications.setdefault("".join(each.destination for each in lineage), [])
         applications.append(application)
-        for folder, reason in build.omissions:
-            applications.append(Application(str(folder), kustomization=str(folder), error=reason))
-            files = applications[-1].list_sources()
-            self._sources.update(files)
-            self._apply(self._salvage(files), None, lineage)
+        if build.omissions and not error:
+            sources = [file for omission in build.omissions for file in omission.sources]
+            applications.append(application.make_part(Omission(build.omissions[0].error, sources)))
 
     def _name_root(self) -> str:
         if self.root.chart and self.root.chart.values:

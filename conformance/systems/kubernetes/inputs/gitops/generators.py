@@ -141,6 +141,7 @@ def _generate_from_git(build: Build, git: _Git) -> Iterator[Json]:
         start = _get_fixed_part(pattern.path)
         enter_source(build, git.url, start, git.revision)
         files = [Path(os.path.relpath(file, build.root)) for file in walk_files(build.resolve(start, is_required=False))]
+        files = [file for file in files if not build.repository.is_ignored(build.root / file)]
         paths = {folder for file in files for folder in file.parents} if git.directories else {*files}
         found.update(path for path in paths if _matches(path, pattern.path, git))
     for path in sorted(found):

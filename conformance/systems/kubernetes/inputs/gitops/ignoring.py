@@ -17,12 +17,17 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 
 FILE = ".sourceignore"
+DEFAULTS = (
+    *(".github/", ".circleci/", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml", "cloudbuild.yaml"),
+    *("codeship-services.yml", "codeship-steps.yml", ".goreleaser.yml", ".sops.yaml", ".flux.yaml"),
+)
+"""The YAML that a source omits by default (sourceignore.go)."""
 
 
 def is_ignored(file: Path, root: Path, further: str) -> bool:
     """Whether a source at `root` with these `further` patterns lacks a file. Raises InvalidInput."""
     path = Path(os.path.relpath(file, root))
-    decisions = [False]
+    decisions = [any(name.rstrip("/") in path.parts for name in DEFAULTS)]
     for folder in reversed(path.parents):
         if os.path.isfile(listing := root / folder / FILE):
             decisions += _match(read_text(str(listing), Limits()).decode(errors="replace"), path.relative_to(folder))

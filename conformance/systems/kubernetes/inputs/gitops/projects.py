@@ -13,12 +13,17 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import IN_CLUSTER
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.impl.apiserver.registry.kinds import KINDS
 
-IS_NAMESPACED = {(kind.group, kind.name): kind.namespaced for kind in KINDS}
+DEFAULT = {
+    "sourceRepos": ["*"],
+    "destinations": [{"server": "*", "namespace": "*"}],
+    "clusterResourceWhitelist": [{"group": "*", "kind": "*"}],
+}
+"""Argo CD creates the project `default` so. A manifest that is applied over it keeps the fields that it does not name."""
 
 
 def check_project(application: Application, known: Mapping[Ref, Manifest]) -> Application:
@@ -30,7 +35,8 @@ def check_project(application: Application, known: Mapping[Ref, Manifest]) -> Ap
     for ref, project in known.items():
         if (ref.kind, ref.name) != ("AppProject", spec.get("project")):
             continue
-        if refused := next(_list_refused(application, spec, get_mapping(project.value, "spec")), None):
+        permitted = (DEFAULT if ref.name == "default" else {}) | get_mapping(project.value, "spec")
+        if refused := next(_list_refused(application, spec, permitted), None):
             problem = f"Argo CD does not sync {owner}: {ref} does not permit {refused}; extend the project"
             refusal = Refusal(ref, project.origin.file, project.origin.line, problem)
             return replace(application, refusals=(*application.refusals, refusal))

@@ -50,7 +50,7 @@ def make_application(name, **source):
 
 
 def make_kustomization(path, **spec):
-    return make("Kustomization", Path(path).name, path=path, sourceRef=OWN, **spec)
+    return make("Kustomization", Path(path).name, path=path, sourceRef=OWN, **{"targetNamespace": "default"} | spec)
 
 
 def make_release(**spec):

@@ -1,0 +1,196 @@
+"""Prepares a kustomization for an offline build: with the edits of its deployer, and without what this machine cannot render.
+
+A remote chart, a remote base or a generator plugin only adds objects. So the others are built without it, and it is named as an
+`Omission`. A remote component, patch or transformer may change any object, and stays: then nothing is rendered.
+
+The repository is only read. kustomize runs in a mirror of symbolic links, which has the edited files.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents, read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.files import KUSTOMIZATIONS, get_list, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import (
+    REMOTE,
+    find_charts,
+    find_kustomization,
+    read_kustomization,
+    read_parts,
+)
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+
+ADVICE = "render it yourself: pipe the output to `kubeproof manifests -`, or give a `command` in kubeproof.toml"
+SECRETS = ".kubeproof-secrets.json"
+GENERATORS = ("configMapGenerator", "secretGenerator", "helmCharts", "generators")
+BEHAVIOR = "kustomize.config.k8s.io/behavior"
+
+
+class Omission(NamedTuple):
+    """Why a part of an application is not rendered, and the files that may bear on that part."""
+
+    error: Unavailable
+    sources: list[Path]
+
+
+class Overlay:
+    """The kustomization of a folder, or its `edited` version. Raises InvalidInput."""
+
+    def __init__(self, folder: Path, edited: Json | None = None) -> None:
+        self.folder = Path(os.path.realpath(folder))
+        self.parts = read_parts(folder, edited)
+        self._problems: dict[Path, str] = {}
+        self.has_plugins = False
+        self._kustomizations = {} if edited is None else {self.folder: edited}
+        self._secrets: dict[Path, list[Json]] = {}
+        if self.parts.remote or self.parts.has_generators:
+            self._omit_unavailable()
+        if self.omission and not self._has_local_objects():
+            raise self.omission.error
+
+    @property
+    def omission(self) -> Omission | None:
+        """All that is omitted, with the first reason. Any file but a local resource may bear on it."""
+        if not self._problems:
+            return None
+        folder, problem = next(iter(self._problems.items()))
+        local = {Path(os.path.relpath(file)) for file in self.parts.resources}
+        error = Unavailable(os.path.relpath(find_kustomization(folder) or folder), None, problem)
+        return Omission(error, [file for file in self.parts.list_files() if file not in local])
+
+    def write_mirror(self, scratch: Path) -> Path:
+        """Return the folder to build. If anything is edited, that is in a mirror below `scratch`."""
+        if not self._kustomizations:
+            return self.folder
+        parts = self.parts
+        used = [*parts.folders, *parts.resources, *parts.others, *[folder for folder, _ in parts.charts]]
+        top = os.path.commonpath([os.path.normpath(path) for path in used if os.path.exists(path)])
+        # kustomize resolves the links of a folder, and would then find the unedited files around it.
+        folders = {above for folder in parts.folders for above in (folder, *folder.parents) if above.is_relative_to(top)}
+        files: dict[Path, Json] = {
+            find_kustomization(folder) or folder / KUSTOMIZATIONS[0]: value for folder, value in self._kustomizations.items()
+        }
+        for folder, secrets in self._secrets.items():
+            files[folder / SECRETS] = {"apiVersion": "v1", "kind": "List", "items": secrets}
+        for folder in folders:
+            Path(f"{scratch}{folder}").mkdir(parents=True, exist_ok=True)
+            for path in {*folder.iterdir()} - folders - files.keys():
+                target = Path(os.path.realpath(path)) if path.is_symlink() else path
+                Path(f"{scratch}{path}").symlink_to(f"{scratch}{target}" if target in folders else target)
+        for path, value in files.items():
+            Path(f"{scratch}{path}").write_bytes(format_json(value).encode(errors="replace"))
+        return Path(f"{scratch}{self.folder}")
+
+    def _has_local_objects(self) -> bool:
+        generators = [value.get(field) for value in self._kustomizations.values() for field in GENERATORS]
+        return bool(self.parts.resources or self._secrets or any(generators))
+
+    def _omit_unavailable(self) -> None:
+        for folder in self.parts.folders:
+            value = dict(self._kustomizations.get(folder) or read_kustomization(folder))
+            self._kustomizations[folder] = value
+            for field in "resources", "bases":
+                for url in filter(REMOTE.match, list_texts(value, field)):
+                    self._omit(folder, field, url, explain_remote(url))
+            for chart, entry in find_charts(folder, value):
+                if entry.get("repo") and not os.path.isdir(chart):
+                    wanted = ChartName(chart.name, str(entry.get("version") or ""), str(entry["repo"]))
+                    command = f"{wanted.pull_command} --untar --untardir {shlex.quote(os.path.relpath(chart.parent))}"
+                    self._omit(
+                        folder, "helmCharts", entry, f"the chart {wanted.name} is not on this machine; run `{command}` first"
+                    )
+            for entry in list_texts(value, "generators"):
+                self._replace_generator(folder, entry)
+        if self._problems:
+            for folder, value in self._kustomizations.items():
+                if value.get("kind") == "Component" or self._problems.keys() & read_parts(folder, value).folders:
+                    _make_patches_optional(folder, value)
+
+    def _omit(self, folder: Path, field: str, entry: object, problem: str) -> None:
+        self._remove(folder, field, entry)
+        self._problems.setdefault(folder, problem)
+
+    def _remove(self, folder: Path, field: str, entry: object) -> None:
+        value = self._kustomizations[folder]
+        value[field] = [other for other in value[field] if other != entry]
+
+    def _replace_generator(self, folder: Path, entry: str) -> None:
+        """Replace ksops by its encrypted objects, whose names and keys are plain text. Omit any other plugin."""
+        plugins = _read_entry(folder, entry)
+        if all(plugin.get("apiVersion") == "builtin" for plugin in plugins):
+            return
+        self.has_plugins = True
+        self._remove(folder, "generators", entry)
+        for plugin in plugins:
+            if plugin.get("kind") == "ksops":
+                for secret in _list_encrypted(folder, plugin):
+                    self._add_secret(folder, secret)
+            else:
+                self._problems.setdefault(folder, f"the plugin {plugin.get('kind')} is not run; {ADVICE}")
+
+    def _add_secret(self, folder: Path, secret: Json) -> None:
+        value = self._kustomizations[folder]
+        metadata = get_mapping(secret, "metadata")
+        identity = [secret.get("apiVersion"), secret.get("kind"), metadata.get("name"), metadata.get("namespace")]
+        if "ENC[" in str(identity) or secret.get("kind") not in ("Secret", "ConfigMap"):
+            self._problems.setdefault(folder, f"ksops has encrypted more than the data of Secrets; {ADVICE}")
+        elif get_mapping(metadata, "annotations").get(BEHAVIOR) in ("merge", "replace"):
+            value["patches"] = [_make_optional_patch(secret), *get_list(value, "patches")]
+        else:
+            if folder not in self._secrets:
+                value["resources"] = [*get_list(value, "resources"), SECRETS]
+            self._secrets.setdefault(folder, []).append(secret)
+
+
+def explain_remote(url: str) -> str:
+    """Return why a kustomization that loads a URL is not rendered."""
+    return f"it needs {url}, and kubeproof downloads nothing; {ADVICE}"
+
+
+def format_json(value: Any) -> str:
+    """Return JSON that kustomize can read. Its parser of YAML rejects the escapes of surrogate pairs."""
+    return json.dumps(value, ensure_ascii=False)
+
+
+def _read_entry(folder: Path, entry: str) -> list[Json]:
+    """Return the objects of a patch or plugin, which is a file or is written in place."""
+    if "\n" not in entry and not entry.startswith("{"):
+        return read_mappings(folder / entry)
+    text = Printed(os.path.relpath(find_kustomization(folder) or folder), entry.encode(errors="replace"))
+    return [document.value for document in read_documents(text, Limits()) if isinstance(document.value, dict)]
+
+
+def _list_encrypted(folder: Path, plugin: Json) -> Iterator[Json]:
+    """Yield the objects of a generator of ksops. Those of `secretFrom` have no keys, which stands for any."""
+    for name in list_texts(plugin, "files"):
+        if not os.path.isfile(folder / name):
+            raise InvalidInput(os.path.relpath(folder / name), None, "expected this file of ksops, there is none")
+        yield from ({"sops": {}} | value for value in read_mappings(folder / name))
+    for entry in list_mappings(plugin, "secretFrom"):
+        yield {"apiVersion": "v1", "kind": "Secret", "metadata": get_mapping(entry, "metadata"), "sops": {}}
+
+
+def _make_patches_optional(folder: Path, value: Json) -> None:
+    """Give each patch a target. It may be meant for an omitted object, and only a patch with a target may match nothing."""
+    legacy = [{"patch" if "\n" in text else "path": text} for text in list_texts(value, "patchesStrategicMerge")]
+    patches: list[Json] = []
+    for entry in (*legacy, *list_mappings(value, "patches")):
+        objects = [] if entry.get("target") else _read_entry(folder, str(entry.get("path") or entry.get("patch")))
+        patches += [*map(_make_optional_patch, objects)] or [entry]
+    value.update(patches=patches, patchesStrategicMerge=[])
+
+
+def _make_optional_patch(patch: Json) -> Json:
+    metadata = get_mapping(patch, "metadata")
+    target = {name: re.escape(str(metadata[name])) for name in ("name", "namespace") if metadata.get(name)}
+    return {"patch": f"---\n{format_json(patch)}", "target": target | {"kind": patch.get("kind")}}

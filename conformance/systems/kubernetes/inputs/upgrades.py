@@ -1,0 +1,84 @@
+"""Renders a chart as Helm does over the life of a release, where `helm template` alone renders an installation.
+
+An upgrade sets `.Release.IsUpgrade` (pkg/action/upgrade.go). The ordinary objects are those of an upgrade, and each hook runs in
+the operations that render it. Argo CD always renders an installation.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders, list_missing
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
+from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, Readable, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations, read_words
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, read_chart_files, render_chart
+
+OPERATION = re.compile(rb"\.Is(?:Upgrade|Install)\b")
+LOOKUP = re.compile(rb"\blookup\s+[\"$(.]")
+
+
+def render_release(
+    chart: Chart, limits: Limits, further: Mapping[str, Any] | None, namespace: str | None, store: ChartStore | None
+) -> Readable:
+    """Return the objects of a release. Raises InvalidInput and LimitReached."""
+    installed = render_chart(chart, limits, further, namespace, store)
+    if not _may_use(chart, OPERATION):
+        return installed
+    try:
+        upgraded = render_chart(chart._replace(options=(*chart.options, "--is-upgrade")), limits, further, namespace, store)
+    except InvalidInput:
+        if _may_use(chart, LOOKUP):  # Many charts refuse an upgrade unless they find their passwords in the cluster.
+            return installed
+        raise
+    return Loaded(str(installed), [*_combine([*read_manifests([installed], limits)], [*read_manifests([upgraded], limits)])])
+
+
+def _may_use(chart: Chart, pattern: re.Pattern[bytes]) -> bool:
+    for folder in list_chart_folders(Path(chart.folder)):
+        if any(not wanted.repository.startswith("file://") for wanted in list_missing(folder)):
+            return True
+        if any(map(pattern.search, read_chart_files(folder, (".yaml", ".yml", ".tpl", ".txt")))):
+            return True
+    return False
+
+
+def _combine(installed: Sequence[Manifest], upgraded: Sequence[Manifest]) -> Iterator[Manifest]:
+    remaining = [*installed]
+    for manifest in upgraded:
+        twin = next((other for other in remaining if _identify(other) == _identify(manifest)), None)
+        phases = {word for word in read_words(manifest.value, HOOK) if not word.endswith("-install")}
+        if twin:
+            remaining.remove(twin)
+            phases |= _read_install_phases(twin)
+        if phases == read_words(manifest.value, HOOK):
+            yield manifest
+        elif phases:
+            yield _set_phases(manifest, phases)
+    present = {str(manifest) for manifest in upgraded}
+    for manifest in remaining:
+        if phases := _read_install_phases(manifest):
+            yield _set_phases(manifest, phases)
+        elif read_annotations(manifest.value).get("helm.sh/resource-policy") == "keep" and str(manifest) not in present:
+            yield manifest
+
+
+def _identify(manifest: Manifest) -> object:
+    """Return what two renderings of one object have in common. A hook that runs another pod is another hook."""
+    value = manifest.value
+    if value["kind"] in ("Job", "Pod"):
+        return value
+    return str(manifest), manifest.metadata.get("namespace"), HOOK in read_annotations(value)
+
+
+def _read_install_phases(manifest: Manifest) -> set[str]:
+    return {word for word in read_words(manifest.value, HOOK) if word.endswith("-install")}
+
+
+def _set_phases(manifest: Manifest, phases: set[str]) -> Manifest:
+    return manifest.replace_annotations(read_annotations(manifest.value) | {HOOK: ",".join(sorted(phases))})
