@@ -27,6 +27,8 @@ MOVED = {
     "conformance.conform.generated.known_bugs": "conformance.conform.excuses.bugs",
     "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",
     "conformance.systems.kubernetes.manifests.gaps": "conformance.systems.kubernetes.manifests.risks",
+    "conformance.failover.measures": "conformance.failover.outages",
+    "conformance.failover.stories": "conformance.failover.faults",
     "conformance.schedule.table": "conformance.report.placement",
     "testing": "conformance.library.testing",
     "conformance.scenarios.own_file": "conformance.explore.own_file",
@@ -141,6 +143,8 @@ MOVED = {
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
 
 RENAMED = {
+    "conformance.failover.faults": {"Story": "Schedule", "read_story": "read_schedule"},
+    "conformance.failover.outages": {"Measure": "OutageBound", "bound_story": "bound_schedule", "list_blinded": "list_bimodal"},
     "conformance.nodes.random_walks": {
         "Ways": "RandomWalks",
         "Wandering": "WalkingCluster",

@@ -92,7 +92,7 @@ def _find_applications(root: Path) -> list[str]:
 def _find_inputs(root: Path) -> dict[str, list[str]]:
     """Return the patterns of control planes, plans and traces, by their keys. Say why a file that resembles one is omitted."""
     from kubeproof.conformance.cli import wrong_files
-    from kubeproof.conformance.failover.reading import read_question
+    from kubeproof.conformance.failover.reading import read_spec
     from kubeproof.conformance.operators.plan import read_plan
     from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
 
@@ -108,7 +108,7 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
             continue
         try:
             if kind is wrong_files.CONTROL_PLANE:
-                read_question([path], Limits())
+                read_spec([path], Limits())
             else:
                 read_plan(path)
         except InvalidInput as error:

@@ -1,108 +1,197 @@
-"""The sentences below the table: what else a failure does, and what all times rest on."""
+"""The sentences around the table: what is wrong already, what else a failure does, and what all times rest on."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from math import inf
 
 from kubeproof.conformance.failover.bounds import Bounds
 from kubeproof.conformance.failover.failures import Failure
-from kubeproof.conformance.failover.measures import Measure
+from kubeproof.conformance.failover.faults import Manner
+from kubeproof.conformance.failover.outages import OutageBound
 from kubeproof.conformance.failover.periods import format_seconds
-from kubeproof.conformance.failover.plane import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Plane
-from kubeproof.conformance.failover.reading import API_WRITES, Question
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health
 from kubeproof.conformance.failover.replacement import Replacements
-from kubeproof.conformance.failover.stories import Manner
+from kubeproof.conformance.failover.servers import DEAD_CONNECTION_S
+from kubeproof.conformance.failover.spec import API_WRITES, ClusterSpec
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.release import Older
 
+NAMED_MAX = 3
 
-def list_notes(question: Question, failure: Failure, measures: Mapping[str, Measure]) -> Iterator[str]:
+
+def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Iterator[str]:
     """Yield the effects of a failure that the table has no column for."""
-    plane = question.plane.for_nodes
-    writes = measures[API_WRITES]
-    bounds = Bounds(plane, writes.story)
-    if measures[CONTROLLER_MANAGER].worst.end == inf:
+    plane = spec.plane
+    writes = outages[API_WRITES]
+    bounds = Bounds(plane, writes.schedule)
+    if outages[CONTROLLER_MANAGER].worst.end == inf:
         yield "pods on healthy nodes keep running and serving, but none is scaled or replaced"
-    if exiting := [name for name in ELECTED if Bounds(plane, measures[name].story).may_exit(name)]:
+    if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
         yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
+    if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):
+        yield "the machine with the address may fail to renew its claim, and remove the address although it is healthy"
     if bounds.loses_majority and DATASTORE not in plane.by_name:
         yield "etcd recovers when a majority returns; otherwise restore a snapshot, or start a survivor with --force-new-cluster"
-    elif Replacements(bounds, (), {}, 0.0).list_false_alarms():
+    elif any(Replacements(bounds, timers, (), {}, 0.0).list_false_alarms(plane.by_name) for timers in plane.eviction_timers):
         yield "healthy nodes can become NotReady, and their pods leave their Services, while kubelets reach no API server"
         yield "if that hits all nodes, their containers run on and evictions stop, although a race can leave one node tainted"
-    if doubt := doubt_times(question, writes):
+    is_silent = any(fault.manner.drops_packets for fault in writes.schedule)
+    if is_silent and plane.endpoint.idle_timeout_s < DEAD_CONNECTION_S <= writes.worst.length < inf:
+        idle = format_seconds(plane.endpoint.idle_timeout_s)
+        yield f"the endpoint's idle timeout frees a client that only waits or watches after {idle}, but none that keeps sending"
+    if doubt := doubt_times(spec, writes):
         yield doubt
-    shortages = [shortage for measure in measures.values() for shortage in measure.shortages]
-    if any(shortage.fault.end == inf for shortage in shortages) and not measures[CONTROLLER_MANAGER].periods:
-        options = plane.timers.controllers
-        noticed = format_seconds(options.node_monitor_grace_period + 2 * options.node_monitor_period)
+    shortages = [shortage for outage in outages.values() for shortage in outage.shortages]
+    if any(shortage.fault.end == inf for shortage in shortages) and not outages[CONTROLLER_MANAGER].periods:
+        options = [timers.controllers for timers in plane.eviction_timers]
+        noticed = format_seconds(max(own.node_monitor_grace_period + 2 * own.node_monitor_period for own in options))
         yield f"Services send traffic to the pods of a dead node until it is NotReady, which takes up to {noticed}"
-    for fault in failure.story:
+    for fault in failure.schedule:
         has_pods = any(shortage.fault == fault for shortage in shortages)
         if has_pods and (fault.manner is Manner.ISOLATED or fault.component == KUBELET):
             yield "the pods of unreachable nodes count as missing, but keep running, also after their replacements have started"
             break
 
 
-def doubt_times(question: Question, measure: Measure) -> str | None:
-    """Return why a recovery may take longer than its bound in the user's version, if so."""
-    version = question.plane.version
+def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
+    """Return why a recovery may take longer than its bound, if so."""
+    if outage.delay and outage.worst.end < inf:
+        return outage.delay
+    version = spec.plane.version
     if version.has(Older.NO_PINGS):
-        hosts = {host for fault in measure.story if fault.manner.drops_packets for host in fault.hosts}
-        returns = any(fault.manner.drops_packets and fault.end < inf for fault in measure.story)
-        if returns or not all(question.plane.by_name[host].is_worker for host in hosts):
+        hosts = {host for fault in outage.schedule if fault.manner.drops_packets for host in fault.hosts}
+        returns = any(fault.manner.drops_packets and fault.end < inf for fault in outage.schedule)
+        if returns or not hosts <= spec.plane.workers:
             return f"in Kubernetes {version.label}, {Older.NO_PINGS.sentence}"
     if version.is_one_process:
-        bounds = Bounds(question.plane.for_nodes, measure.story)
-        if any(fault.component for fault in measure.story) or any(map(bounds.list_certain_vacancies, ELECTED)):
+        bounds = Bounds(spec.plane, outage.schedule)
+        if any(fault.component for fault in outage.schedule) or any(map(bounds.list_certain_vacancies, ELECTED)):
             return "k3s exits with all its components if one ends or loses its Lease, which is not modelled"
     return None
 
 
-def list_assumptions(question: Question) -> Iterator[str]:
+def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     """Yield what was read or assumed, so that users can correct it."""
-    plane = question.plane
+    plane = spec.plane
     members = plane.list_hosts(ETCD)
-    used = "the one on its node" if plane.uses_local_member else "all of them"
     spare = (len(members) - 1) // 2
     if plane.version.label != plane.release:
-        grace_period = format_seconds(plane.timers.controllers.node_monitor_grace_period)
+        grace_period = format_seconds(plane.eviction_timers[0].controllers.node_monitor_grace_period)
         yield f"Kubernetes {plane.version.label} behaves as {plane.release}, with a node-monitor-grace-period of {grace_period}"
     if plane.version.is_one_process:
         yield "no server of k3s exits because another machine fails, as long as etcd keeps its majority"
     if members == [DATASTORE]:
         yield "the datastore never fails by itself, and each zone reaches it"
     else:
-        yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}; each API server uses {used}"
-    if plane.node_endpoint:
-        yield f"users use {_describe_endpoint(plane)}"
-        yield f"{join_with_and(['kubelets', *plane.balanced])} use {_describe_endpoint(plane.for_nodes)}"
-    else:
-        yield f"{join_with_and(['users', 'kubelets', *plane.balanced])} use {_describe_endpoint(plane)}"
+        yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}; {_describe_members(plane)}"
+    for endpoint, clients in _group_clients(plane).items():
+        yield f"{join_with_and(clients)} use {_describe_endpoint(plane, endpoint)}"
+    for name in plane.operators:
+        yield f"{name} runs on {join_with_and(plane.list_hosts(name))}, and a replacement of its pod finds a node"
+    liveness = max(server.timers.liveness for server in plane.list_processes(API_SERVER))
     durations = [f"{name.replace('_', '-')} {format_seconds(value)}" for name, value in plane.durations._asdict().items()]
-    yield f"`durations`: {', '.join(durations)}"
+    yield f"`durations`: {', '.join(durations)}, liveness {'never' if liveness == inf else format_seconds(liveness)}"
     yield "flags that the input lacks have their defaults; servers that work are not overloaded; etcd splits one vote at most"
-    if question.workloads and plane.fencing is None:
+    if spec.workloads and plane.fencing is None:
         yield "no administrator or cloud deletes a dead Node or its pods (`fencing`)"
-    yield from question.assumptions
+    yield from spec.assumptions
 
 
-def _describe_endpoint(plane: Plane) -> str:
-    endpoint = plane.endpoint
-    if plane.endpoint_kind == "single":
-        return f"only the API server on {plane.list_backends()[0]}"
-    if plane.endpoint_kind == "dns":
+def list_defects(plane: Plane) -> Iterator[str]:
+    """Yield what is wrong with a cluster before any failure."""
+    down = [process for process in plane.processes if process.health is not Health.UP]
+    lost = [*dict.fromkeys(process.host for process in down if process.health is Health.UNREACHABLE)]
+    if lost:
+        yield f"{name_some(lost)} {'is' if len(lost) == 1 else 'are'} not ready"
+    for process in down:
+        if process.host not in lost:
+            symptom = f" ({process.symptom})" if process.symptom else ""
+            yield f"{process.component} on {process.host} is down{symptom}"
+    size = len(plane.list_hosts(ETCD))
+    working = len(plane.list_running(ETCD))
+    if working < size:
+        spare = working - size // 2 - 1
+        margin = "has no majority" if spare < 0 else f"can lose {spare or 'no'} more"
+        yield f"etcd has {working} of {format_count(size, 'member')}, and {margin}"
+    for component in ELECTED:
+        hosts = plane.list_hosts(component)
+        if not hosts:
+            yield f"no {component} runs"
+        elif len(hosts) == 1 < len(plane.list_hosts(API_SERVER)):
+            yield f"{component} runs only on {hosts[0]}"
+    yield from list_split_elections(plane)
+
+
+def list_split_elections(plane: Plane) -> Iterator[str]:
+    """Yield a sentence for each component whose replicas do not exclude each other."""
+    for component in ELECTED:
+        leases = {process.lease for process in plane.list_running(component)}
+        if len(leases) > 1:
+            yield f"the replicas of {component} use different Leases, so {len(leases)} leaders act at once"
+
+
+def name_some(names: Sequence[str]) -> str:
+    """Return the first few of some names, and count the others."""
+    if len(names) > NAMED_MAX:
+        names = [*names[:NAMED_MAX], format_count(len(names) - NAMED_MAX, "other")]
+    return join_with_and(names)
+
+
+def _describe_members(plane: Plane) -> str:
+    servers = plane.list_processes(API_SERVER)
+    if all(server.is_local for server in servers):
+        return "each API server uses the one on its node"
+    if all({*server.members} == {*plane.list_hosts(ETCD)} for server in servers):
+        return "each API server uses all of them"
+    return "; ".join(f"the API server on {server.host} uses {join_with_and(server.members)}" for server in servers)
+
+
+def _group_clients(plane: Plane) -> dict[Endpoint, list[str]]:
+    """Return the clients of each endpoint, except the processes that use the API server beside them."""
+    clients = {plane.endpoint: {"users": None}}
+    if plane.service:
+        clients[plane.service] = {"pods": None}
+    for component in (KUBELET, *ELECTED, *plane.operators):
+        for process in plane.list_running(component):
+            if not process.is_local:
+                name = "kubelets" if component == KUBELET else f"replicas of {component}"
+                clients.setdefault(plane.get_endpoint(process), {})[name] = None
+    return {endpoint: [*names] for endpoint, names in clients.items()}
+
+
+def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
+    if endpoint.kind == "single":
+        return f"only the API server on {endpoint.backends[0]}"
+    if endpoint.kind == "dns":
         return "a name with all addresses; each new connection may first wait for a silent one"
-    checked = "the port" if endpoint.checks_port else "only the machine"
-    if endpoint.checks_readiness:
+    if endpoint.kind == "service":
+        return "the Service `kubernetes`, whose changes kube-proxy learns through the endpoint of the kubelets"
+    if endpoint.is_elected:
+        duration = max(holder.timers.election.lease_duration for holder in plane.list_processes(ENDPOINT))
+        claim = "Lease" if endpoint.kind == "lease" else "session of etcd"
+        return f"an address that follows a {claim} of {format_seconds(float(duration))}"
+    hosts = [host for host in plane.list_hosts(ENDPOINT) if not plane.by_name[host].is_reliable]
+    traits = [f"runs on {join_with_and(hosts)}" if endpoint.is_hosted and hosts else "never fails by itself"]
+    if endpoint.vrrp:
+        traits.append(f"leaves a lost machine within {format_seconds(endpoint.vrrp.machine_s)}")
+    if {*endpoint.backends} != {*plane.list_hosts(API_SERVER)}:
+        traits.append(f"leads only to {join_with_and(endpoint.backends)}")
+    return f"an endpoint ({endpoint.kind}) that {', '.join([*traits, *_describe_balancing(endpoint.balancing)])}"
+
+
+def _describe_balancing(balancing: Balancing) -> Iterator[str]:
+    if not balancing.has_check:
+        yield "and has no health check"
+        return
+    checked = "the port" if balancing.checks_port else "only the machine"
+    if balancing.checks_readiness:
         checked = "health"
-    reliability = "can fail" if any(ENDPOINT in host.components for host in plane.machines) else "never fails by itself"
-    return (
-        f"an endpoint ({plane.endpoint_kind}) that {reliability}, "
-        f"checks {checked} every {format_seconds(endpoint.check_every_s)} "
-        f"with a timeout of {format_seconds(endpoint.check_timeout_s)}, "
-        f"takes a server out after {format_count(endpoint.check_failures, 'failure')}, "
-        f"and {'closes' if endpoint.closes_connections else 'keeps'} its connections"
-    )
+    every = format_seconds(balancing.check_every_s)
+    yield f"checks {checked} every {every} with a timeout of {format_seconds(balancing.check_timeout_s)}"
+    yield f"takes a server out after {format_count(balancing.check_failures, 'failure')}"
+    yield f"and {'closes' if balancing.closes_connections else 'keeps'} its connections"

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct, field
 
-from kubeproof.conformance.failover.plane import EndpointKind
+from kubeproof.conformance.failover.records import EndpointKind
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.releases import GivenRelease
@@ -41,6 +41,31 @@ class Check(Struct):
     successes: Positive = 1
 
 
+class GivenElection(Struct, rename="kebab"):
+    """The timers of client-go's leader election. A session of etcd has only a lease duration."""
+
+    lease_duration: Duration | None = None
+    renew_deadline: Duration | None = None
+    retry_period: Duration | None = None
+    release_on_cancel: bool | None = None
+
+
+class GivenVrrp(Struct):
+    """The times after which keepalived moves an address from a lost machine, and from one whose balancer has ended."""
+
+    machine: Duration | None = None
+    process: Duration | None = None
+
+
+class GivenOperator(Struct):
+    """A Deployment of the user whose replicas elect a leader."""
+
+    replicas: Annotated[int, Meta(ge=1, le=15)] | None = None
+    machines: list[str] = []
+    election: GivenElection = field(default_factory=GivenElection)
+    toleration: Duration | None = None
+
+
 class GivenEndpoint(Struct, rename="kebab"):
     """The address under which kubelets and users reach the API."""
 
@@ -49,6 +74,12 @@ class GivenEndpoint(Struct, rename="kebab"):
     closes_connections: bool | None = None
     used_by: list[Literal["kubelet", "kube-controller-manager", "kube-scheduler"]] = []
     zone: str | None = None
+    backends: list[str] = []
+    idle_timeout: Duration | None = None
+    machines: list[str] = []
+    vrrp: GivenVrrp | None = None
+    election: GivenElection | None = None
+    through: Literal["local", "service"] | None = None
 
 
 class Step(Struct):
@@ -82,9 +113,12 @@ class Description(Struct, rename="kebab"):
     durations: dict[Literal["restart", "apiserver-start", "pod-start", "member-join", "liveness"], Duration] = {}
     fencing: Duration | None = None
     workloads: list[str] = []
+    operators: dict[str, GivenOperator] = {}
+    service_clients: bool = False
     failures: list[str] | None = None
     stories: dict[str, list[Step]] = {}
-    require: dict[Literal["api-writes", "leader", "pods-replaced"], Duration] = {}
+    require: dict[str, Duration] = {}
+    accept: dict[str, str] | list[str] = []
     always: dict[str, str] = {}
     eventually: dict[str, str] = {}
 

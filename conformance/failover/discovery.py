@@ -11,7 +11,7 @@ from typing import Any
 
 from kubeproof.conformance.failover.description import Check, GivenEndpoint
 from kubeproof.conformance.failover.flags import ETCD_SERVERS, Flag, is_irrelevant, make_flag
-from kubeproof.conformance.failover.plane import ETCD, KUBELET, SERVING
+from kubeproof.conformance.failover.records import ETCD, KUBELET, SERVING
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Printed

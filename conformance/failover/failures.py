@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import combinations
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.description import Step, read_seconds
+from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, find_losing_side, read_schedule
 from kubeproof.conformance.failover.periods import format_seconds
-from kubeproof.conformance.failover.plane import ELECTED, ENDPOINT, ETCD, KUBELET, Host, Plane
-from kubeproof.conformance.failover.stories import Fault, Manner, Story, find_losing_side, read_story
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, SERVING, Health, Host
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -38,15 +40,15 @@ class Failure(NamedTuple):
 
     name: str
     kinds: tuple[str, ...]
-    parts: tuple[Story, ...]
-    """One story, or two of which either may start at any time during the other."""
+    parts: tuple[Schedule, ...]
+    """One schedule, or two of which either may start at any time during the other."""
     equals: Mapping[str, Sequence[str]] = {}
     """For a machine that fails alone, all those that it stands for."""
     steps: Sequence[Step] = ()
-    """A story as the user wrote it. In a changed cluster, its zones have other machines."""
+    """A schedule as the user wrote it. In a changed cluster, its zones have other machines."""
 
     @property
-    def story(self) -> Story:
+    def schedule(self) -> Schedule:
         """Its faults, if all parts start together."""
         return tuple(fault for part in self.parts for fault in part)
 
@@ -67,18 +69,19 @@ def read_kind(text: str, keys: Keys) -> Kind:
     if name not in KINDS:
         raise reject_key(keys, explain_unknown_value(name, KINDS))
     if length and name != "disk-stall":
-        raise reject_key(keys, f"expected {name} without a time: a story can end a failure, with `for`")
+        raise reject_key(keys, f"expected {name} without a time: a step in `stories` can end a failure, with `for`")
     return Kind(name, read_seconds(length, keys)) if length else Kind(name)
 
 
 def read_scripted(plane: Plane, name: str, steps: Sequence[Step]) -> Failure:
     """Read an entry of `stories`. Raises InvalidKey."""
-    return Failure(name, (), (read_story(plane, steps, ("stories", name)),), steps=steps)
+    return Failure(name, (), (read_schedule(plane, steps, ("stories", name)),), steps=steps)
 
 
 def list_failures(plane: Plane, kinds: Sequence[Kind], traits: Mapping[str, Hashable], faults: int) -> list[Failure]:
     """Return the single failures, and with two `faults` also their pairs. `traits` is what workloads can tell of each node."""
-    instances = [instance for kind in kinds for instance in _list_instances(plane, kind, traits)]
+    roles = _classify_hosts(plane)
+    instances = [instance for kind in kinds for instance in _list_instances(plane, kind, roles, traits)]
     distinct: dict[Hashable, Failure] = {}
     for instance in instances:
         distinct.setdefault(instance.shape, instance.failure)
@@ -99,9 +102,25 @@ def _join(one: Failure, other: Failure) -> Failure:
     return Failure(f"{one.name} + {other.name}", one.kinds + other.kinds, one.parts + other.parts, {**one.equals, **other.equals})
 
 
-def _list_instances(plane: Plane, kind: Kind, traits: Mapping[str, Hashable]) -> Iterator[_Instance]:
-    backends = {*plane.list_backends()}.intersection(plane.for_nodes.list_backends())
-    roles = {host: (host.components, host.name in backends) for host in plane.hosts}
+def _classify_hosts(plane: Plane) -> dict[Host, int]:
+    """Number the machines so that two have the same number only if swapping them leaves all records as they are."""
+    records: dict[str, set[Hashable]] = {host.name: set() for host in plane.hosts}
+    groups = {frozenset(plane.endpoint.backends)}
+    for process in plane.processes:
+        if process.is_local:
+            records[process.host].add(replace(process, host="", members=(), endpoint=None))
+        else:
+            records[process.host].add(replace(process, host="", members=tuple(sorted(process.members))))
+            groups.add(frozenset(process.endpoint.backends if process.endpoint else process.members))
+    numbers: dict[Hashable, int] = {}
+    roles = {}
+    for host in plane.hosts:
+        role = frozenset(records[host.name]), frozenset(group for group in groups if host.name in group)
+        roles[host] = numbers.setdefault(role, len(numbers))
+    return roles
+
+
+def _list_instances(plane: Plane, kind: Kind, roles: Mapping[Host, int], traits: Mapping[str, Hashable]) -> Iterator[_Instance]:
     shapes = {
         zone: frozenset(Counter((roles[host], traits.get(host.name)) for host in hosts).items())
         for zone, hosts in plane.zones.items()
@@ -118,8 +137,8 @@ def _list_instances(plane: Plane, kind: Kind, traits: Mapping[str, Hashable]) ->
             equals = [host.name for host in plane.hosts if roles[host] == role]
             # A pair needs two machines of a role in each zone.
             for host in [host for host in hosts if roles[host] == role][:2]:
-                for number, (name, story) in enumerate(_fail_host(plane, kind, host)):
-                    failure = Failure(name, (kind.name,), (story,), {host.name: equals})
+                for number, (name, schedule) in enumerate(_fail_host(plane, kind, host)):
+                    failure = Failure(name, (kind.name,), (schedule,), {host.name: equals})
                     yield _Instance(failure, (kind, role, number), zone, host.name)
 
 
@@ -133,31 +152,34 @@ def _fail_zone(plane: Plane, kind: Kind, zone: str) -> Iterator[tuple[str, Fault
         yield name, Fault(Manner.ISOLATED, unreachable)
 
 
-def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Story]]:
+def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Schedule]]:
     """Yield the failures of a kind on a machine. A rolling change waits for each machine to recover, so one stands for all."""
     hosts = (host.name,)
     restart_s = plane.durations.restart
-    if host.is_worker:
-        if kind.name == "worker":
-            yield f"lose {host.name}", (Fault(Manner.SILENT, hosts),)
+    processes = filter(None, [plane.get(host.name, component) for component in plane.list_components(host.name)])
+    running = [process.component for process in processes if process.health is Health.UP]
+    if not running:
         return
     match kind.name:
         case "process":
-            for component in host.components:
+            for component in running:
                 if component != KUBELET:
                     yield f"{component} crashes on {host.name}", (Fault(Manner.RESET, hosts, component, end=restart_s),)
+        case _ if host.name in plane.workers:
+            if kind.name == "worker":
+                yield f"lose {host.name}", (Fault(Manner.SILENT, hosts),)
         case "machine":
             yield f"lose {host.name}", (Fault(Manner.RESET, hosts),)
         case "silent-machine":
             yield f"{host.name} goes silent", (Fault(Manner.SILENT, hosts),)
-        case "disk-stall" if ETCD in host.components:
+        case "disk-stall" if ETCD in running:
             name = f"disk of {host.name} stalls for {format_seconds(kind.seconds)}"
             yield name, (Fault(Manner.STALLED, hosts, ETCD, end=kind.seconds),)
         case "rolling-restart":
             yield f"rolling restart, at {host.name}", (Fault(Manner.GRACEFUL, hosts, end=restart_s),)
-        case "rolling-upgrade" if ENDPOINT not in host.components:
+        case "rolling-upgrade" if {ETCD, *SERVING}.intersection(running):
             yield f"rolling upgrade, at {host.name}", tuple(_upgrade(plane, host))
-        case "member-replacement" if ETCD in host.components:
+        case "member-replacement" if ETCD in running:
             yield f"replace the member {host.name}", (Fault(Manner.GRACEFUL, hosts, end=plane.durations.member_join),)
 
 
@@ -165,7 +187,7 @@ def _upgrade(plane: Plane, host: Host) -> Iterator[Fault]:
     """Restart the static pods of a node one after the other, as kubeadm does."""
     start = 0.0
     for components in ((ETCD,), (API_SERVER,), ELECTED):
-        if components[0] in host.components:
+        if any(plane.get(host.name, component) for component in components):
             end = start + plane.durations.restart
             yield from (Fault(Manner.GRACEFUL, (host.name,), component, start, end) for component in components)
             start = end + plane.durations.apiserver_start

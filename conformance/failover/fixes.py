@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from fractions import Fraction
@@ -12,10 +12,26 @@ from itertools import chain, count
 from math import ceil, inf
 from typing import Any
 
+from kubeproof.conformance.failover.caveats import name_some
+from kubeproof.conformance.failover.expansion import spread_over_zones
 from kubeproof.conformance.failover.failures import Failure, read_scripted
-from kubeproof.conformance.failover.measures import Measure, bound_failure
-from kubeproof.conformance.failover.plane import DATASTORE, ETCD, KUBELET, SERVING, Host
-from kubeproof.conformance.failover.reading import API_WRITES, LEADER, PODS_REPLACED, Question, copy_node
+from kubeproof.conformance.failover.outages import OutageBound, bound_failure
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.reading import copy_node
+from kubeproof.conformance.failover.records import (
+    DATASTORE,
+    ELECTED,
+    ENDPOINT,
+    ETCD,
+    KUBELET,
+    SERVING,
+    Endpoint,
+    Health,
+    Host,
+    Process,
+    point_to,
+)
+from kubeproof.conformance.failover.spec import API_WRITES, LEADER, LIMITS, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
@@ -23,45 +39,47 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.endpoint import Endpoint
+from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
-Changed = tuple[str, Question] | None
+Changed = tuple[str, ClusterSpec] | None
 """A change in words, and the changed cluster. None if there is nothing to change."""
-Change = Callable[[Question], Changed]
-QUICK_CHECK = Endpoint(2.0, 2, check_timeout_s=1.0)
+Change = Callable[[ClusterSpec], Changed]
+QUICK_CHECK = Balancing(2.0, 2, check_timeout_s=1.0)
+TRACKING_S = 4.0
 FENCING_S = 60.0
 TOLERATION_S = 30.0
 WORTHWHILE = 0.8
 """Changes that miss a limit are still reported if they leave at most this share of an outage."""
 
 
-def find_fix(question: Question, failure: Failure, measures: Sequence[Measure], limits: Limits) -> str | None:
-    """Return the changes with which some measures keep their limit in all failures of this kind, or else come nearest to it.
+def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits) -> str | None:
+    """Return the changes with which some outages keep their limit in all failures of this kind, or else come nearest to it.
 
     Changes are added, the mildest first, until the limit holds. Then those that are not needed are dropped again. None is
     returned if they are of little use.
     """
-    names = {measure.name for measure in measures}
-    limit = measures[0].limit
-    question = replace(question, kinds=tuple(kind for kind in question.kinds if kind.name in failure.kinds), stories=())
+    names = {outage.name for outage in outages}
+    limit = outages[0].limit
+    spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
     if limit != API_WRITES:
-        question = replace(question, plane=question.plane.for_nodes)
+        spec = replace(spec, plane=replace(spec.plane, endpoint=spec.plane.node_endpoint))
     if limit != PODS_REPLACED:
-        question = replace(question, workloads=None, profiles=())
+        spec = replace(spec, workloads=None, profiles=())
 
-    original = max(measure.worst.length for measure in measures)
+    original = max(outage.worst.length for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
 
     def bound_outage(changes: Sequence[Change]) -> float:
-        sentences, changed = _apply(question, changes)
+        sentences, changed = _apply(spec, changes)
         key = tuple(sentences)
         if key not in known:
-            known[key] = _bound_longest(changed, _list_alike(question, changed, failure), names, limits)
+            known[key] = _bound_longest(changed, _list_alike(spec, changed, failure), names, limits)
         return known[key]
 
     candidates = [*_list_changes(limit, len(failure.parts))]
     prefixes = [candidates[:size] for size in range(1, len(candidates) + 1)]
-    target = question.limits[limit]
+    target = spec.limits[limit]
     remark = ""
     if all(exceeds(bound_outage(prefix), target) for prefix in prefixes):
         target = min(map(bound_outage, prefixes))
@@ -73,16 +91,16 @@ def find_fix(question: Question, failure: Failure, measures: Sequence[Measure], 
         fewer = [other for other in needed if other is not change]
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
-    return remark + "; ".join(_apply(question, needed)[0])
+    return remark + "; ".join(_apply(spec, needed)[0])
 
 
-def _bound_longest(question: Question, failures: Sequence[Failure], names: Collection[str], limits: Limits) -> float:
+def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collection[str], limits: Limits) -> float:
     longest = 0.0
     for failure in failures:
         limits.check()
-        for name, measure in bound_failure(question, failure).items():
+        for name, outage in bound_failure(spec, failure).items():
             if name in names:
-                longest = max(longest, inf if measure.doubt else measure.worst.length)
+                longest = max(longest, inf if outage.doubt else outage.worst.length)
         if longest == inf:
             break
     return longest
@@ -93,29 +111,40 @@ def exceeds(seconds: float, limit: float) -> bool:
     return seconds > limit or seconds == inf
 
 
-def _apply(question: Question, changes: Sequence[Change]) -> tuple[list[str], Question]:
+def _apply(spec: ClusterSpec, changes: Sequence[Change]) -> tuple[list[str], ClusterSpec]:
     sentences = []
     for change in changes:
-        if changed := change(question):
-            sentence, question = changed
+        if changed := change(spec):
+            sentence, spec = changed
             sentences.append(sentence)
-    return sentences, question
+    return sentences, spec
 
 
-def _list_alike(before: Question, after: Question, failure: Failure) -> list[Failure]:
+def _list_alike(before: ClusterSpec, after: ClusterSpec, failure: Failure) -> list[Failure]:
     """Return the failures that a fix must survive. Machines that it moves or adds can fail as well."""
     if failure.steps:
         return [read_scripted(after.plane, failure.name, failure.steps)]
-    if before.plane.hosts == after.plane.hosts and before.plane.endpoint_kind == after.plane.endpoint_kind:
+    if _outline(before.plane) == _outline(after.plane):
         return [failure]
     return [other for other in after.list_failures(len(failure.parts)) if other.kinds == failure.kinds]
 
 
+def _outline(plane: Plane) -> Hashable:
+    """Return what decides which failures a plane can have."""
+    processes = tuple((process.host, process.component, process.health, process.members) for process in plane.processes)
+    return plane.hosts, processes, plane.endpoint.backends
+
+
 def _list_changes(limit: str, faults: int) -> Iterator[Change]:
+    yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _spread_members, partial(_add_servers, faults + 1))
-    if limit == LEADER:
-        yield from (partial(_shorten_leases, 15, 10, 2), partial(_shorten_leases, 8, 4, 1))
+    yield partial(_shorten_leases, (ENDPOINT,), 5, 3, 1)
+    if limit not in LIMITS:
+        yield partial(_add_replica, limit)
+    if limit == LEADER or limit not in LIMITS:
+        components = ELECTED if limit == LEADER else (limit,)
+        yield from (partial(_shorten_leases, components, 15, 10, 2), partial(_shorten_leases, components, 8, 4, 1))
     yield from (_stack_etcd, partial(_add_members, 5))
     if limit == API_WRITES:
         yield _keep_connections
@@ -123,114 +152,229 @@ def _list_changes(limit: str, faults: int) -> Iterator[Change]:
         yield from (_tolerate_less, _keep_evicting, _taint_faster, _notice_sooner, _fence, _relax_spread, _add_workers)
 
 
-def _change_plane(question: Question, sentence: str, **changes: Any) -> Changed:
-    plane = replace(question.plane, **changes)
-    return None if plane == question.plane else (sentence, replace(question, plane=plane))
+def _change_plane(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
+    plane = replace(spec.plane, **changes)
+    return None if plane == spec.plane else (sentence, replace(spec, plane=plane))
 
 
-def _change_endpoint(question: Question, sentence: str, **changes: Any) -> Changed:
-    if question.plane.endpoint_kind in ("single", "dns"):  # They have no settings.
+def _change_processes(
+    spec: ClusterSpec, sentence: str, components: Collection[str], change: Callable[[Process], Process]
+) -> Changed:
+    processes = tuple(change(process) if process.component in components else process for process in spec.plane.processes)
+    return _change_plane(spec, sentence, processes=processes)
+
+
+def _swap_endpoint(spec: ClusterSpec, sentence: str, endpoint: Endpoint) -> Changed:
+    if endpoint == spec.plane.endpoint:
         return None
-    return _change_plane(question, sentence, endpoint=question.plane.endpoint._replace(**changes))
+    return sentence, replace(spec, plane=spec.plane.swap_endpoint(spec.plane.endpoint, endpoint))
 
 
-def _change_timers(question: Question, sentence: str, **changes: Any) -> Changed:
-    return _change_plane(question, sentence, timers=question.plane.timers._replace(**changes))
+def _change_endpoint(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
+    endpoint = spec.plane.endpoint
+    if endpoint.kind not in ("balancer", "vip", "local"):  # The others have no such settings.
+        return None
+    return _swap_endpoint(spec, sentence, replace(endpoint, balancing=endpoint.balancing._replace(**changes)))
 
 
-def _change_controllers(question: Question, name: str, value: float, unit: str = "") -> Changed:
+def _change_timers(spec: ClusterSpec, sentence: str, component: str, **changes: Any) -> Changed:
+    return _change_processes(
+        spec, sentence, (component,), lambda process: replace(process, timers=process.timers._replace(**changes))
+    )
+
+
+def _change_controllers(spec: ClusterSpec, name: str, value: float, unit: str = "") -> Changed:
     changes: dict[str, Any] = {name.replace("-", "_"): value}
-    controllers = question.plane.timers.controllers._replace(**changes)
-    return _change_timers(question, f"give kube-controller-manager --{name}={value:g}{unit}", controllers=controllers)
+
+    def change(process: Process) -> Process:
+        return replace(process, timers=process.timers._replace(controllers=process.timers.controllers._replace(**changes)))
+
+    return _change_processes(spec, f"give kube-controller-manager --{name}={value:g}{unit}", (CONTROLLER_MANAGER,), change)
+
+
+# ---- degraded and uneven clusters
+
+
+def _repair(spec: ClusterSpec) -> Changed:
+    down = [process for process in spec.plane.processes if process.health is not Health.UP]
+    if not down:
+        return None
+    names = dict.fromkeys(f"{own.component} on {own.host}" if own.health is Health.DOWN else own.host for own in down)
+    processes = tuple(replace(process, health=Health.UP) for process in spec.plane.processes)
+    return _change_plane(spec, f"repair {name_some([*names])}", processes=processes)
+
+
+def _copy_process(plane: Plane, component: str, host: str) -> Process:
+    """Return a further replica that is set up like the first one."""
+    model = next(iter(plane.list_processes(component)), Process(component, host, endpoint=point_to(host)))
+    process = replace(model, host=host, health=Health.UP)
+    if component == KUBELET:
+        return replace(process, endpoint=plane.node_endpoint)
+    if not model.is_local:
+        return process
+    return replace(process, members=(host,)) if model.members else replace(process, endpoint=point_to(host))
+
+
+def _add_candidates(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    lacking = [(name, host) for name in ELECTED for host in plane.list_hosts(API_SERVER) if not plane.get(host, name)]
+    added = [_copy_process(plane, name, host) for name, host in lacking]
+    names = " and ".join(dict.fromkeys(name for name, _ in lacking))
+    return _change_plane(spec, f"run {names} on each control-plane node", processes=(*plane.processes, *added))
+
+
+def _add_replica(operator: str, spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    zones = {plane.by_name[host].zone for host in plane.list_hosts(operator)}
+    free = [node for node in spread_over_zones(plane) if not plane.get(node, operator)]
+    if not free:
+        return None
+    node = min(free, key=lambda node: plane.by_name[node].zone in zones)
+    processes = (*plane.processes, _copy_process(plane, operator, node))
+    return _change_plane(spec, f"run a further replica of {operator}, as on {node}", processes=processes)
+
+
+def _is_stacked(plane: Plane) -> bool:
+    return all(server.is_local for server in plane.list_processes(API_SERVER))
+
+
+def _connect_members(spec: ClusterSpec) -> Changed:
+    members = tuple(spec.plane.list_hosts(ETCD))
+    if _is_stacked(spec.plane) or all(len(server.members) == len(members) for server in spec.plane.list_processes(API_SERVER)):
+        return None
+    sentence = "give each API server all members in --etcd-servers"
+    return _stack_etcd(spec) or _change_processes(spec, sentence, (API_SERVER,), lambda server: replace(server, members=members))
 
 
 # ---- the endpoint
 
 
-def _add_balancer(question: Question) -> Changed:
-    plane = question.plane
-    hosts = plane.list_without_balancer()
-    kind = "balancer" if plane.endpoint_kind in ("single", "dns") else plane.endpoint_kind
-    return _change_plane(question, "put a redundant load balancer in front of all API servers", hosts=hosts, endpoint_kind=kind)
-
-
-def _close_connections(question: Question) -> Changed:
-    sentence = "let the endpoint close its connections to a failed server (HAProxy: on-marked-down shutdown-sessions)"
-    return _change_endpoint(question, sentence, closes_connections=True)
-
-
-def _keep_connections(question: Question) -> Changed:
-    if question.plane.endpoint_kind == "vip":  # They cannot move with the address.
+def _add_backends(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if endpoint.kind == "single" or endpoint.is_elected:
         return None
-    return _change_endpoint(question, "let the endpoint keep the connections to a server that drains", closes_connections=False)
+    backends = tuple(spec.plane.list_hosts(API_SERVER))
+    return _swap_endpoint(spec, "let the endpoint lead to all API servers", replace(endpoint, backends=backends))
 
 
-def _check_readiness(question: Question) -> Changed:
+def _track_balancer(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if not endpoint.is_hosted or endpoint.vrrp is None or endpoint.vrrp.process_s < inf:
+        return None
+    vrrp = endpoint.vrrp._replace(process_s=endpoint.vrrp.machine_s + TRACKING_S)
+    sentence = f"give keepalived a track_script that notices a dead balancer within {TRACKING_S:g} s"
+    return _swap_endpoint(spec, sentence, replace(endpoint, vrrp=vrrp))
+
+
+def _add_balancer(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if endpoint.kind in ("single", "dns"):
+        endpoint = replace(endpoint, kind="balancer", backends=tuple(spec.plane.list_hosts(API_SERVER)))
+    elif endpoint.is_elected or endpoint.vrrp:
+        return None
+    return _swap_endpoint(spec, "put a redundant load balancer in front of all API servers", replace(endpoint, is_hosted=False))
+
+
+def _close_connections(spec: ClusterSpec) -> Changed:
+    sentence = "let the endpoint close its connections to a failed server (HAProxy: on-marked-down shutdown-sessions)"
+    return _change_endpoint(spec, sentence, closes_connections=True)
+
+
+def _keep_connections(spec: ClusterSpec) -> Changed:
+    if spec.plane.endpoint.kind == "vip":  # They cannot move with the address.
+        return None
+    return _change_endpoint(spec, "let the endpoint keep the connections to a server that drains", closes_connections=False)
+
+
+def _check_readiness(spec: ClusterSpec) -> Changed:
     return _change_endpoint(
-        question, "let the endpoint check /readyz", checks_port=True, checks_readiness=True, notices_shutdown=True
+        spec, "let the endpoint check /readyz", has_check=True, checks_port=True, checks_readiness=True, notices_shutdown=True
     )
 
 
-def _delay_shutdown(question: Question) -> Changed:
-    plane = question.plane
-    delay = max(plane.timers.shutdown_delay, plane.endpoint.check_failures * plane.endpoint.check_every_s)
-    return _change_timers(question, f"give kube-apiserver --shutdown-delay-duration={delay:g}s", shutdown_delay=delay)
+def _delay_shutdown(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    removal_s = plane.endpoint.balancing.check_failures * plane.endpoint.balancing.check_every_s
+    delay = max(removal_s, *[server.timers.shutdown_delay for server in plane.list_processes(API_SERVER)])
+    return _change_timers(spec, f"give kube-apiserver --shutdown-delay-duration={delay:g}s", API_SERVER, shutdown_delay=delay)
 
 
-def _check_sooner(question: Question) -> Changed:
-    endpoint = question.plane.endpoint
-    every = min(endpoint.check_every_s, QUICK_CHECK.check_every_s)
-    timeout = min(endpoint.check_timeout_s, QUICK_CHECK.check_timeout_s)
-    failures = min(endpoint.check_failures, QUICK_CHECK.check_failures)
+def _check_sooner(spec: ClusterSpec) -> Changed:
+    balancing = spec.plane.endpoint.balancing
+    every = min(balancing.check_every_s, QUICK_CHECK.check_every_s)
+    timeout = min(balancing.check_timeout_s, QUICK_CHECK.check_timeout_s)
+    failures = min(balancing.check_failures, QUICK_CHECK.check_failures)
     sentence = f"let the endpoint check every {every:g} s, and take a server out after {failures} failures"
-    if timeout < endpoint.check_timeout_s:
+    if timeout < balancing.check_timeout_s:
         sentence += f", with a timeout of {timeout:g} s"
-    return _change_endpoint(question, sentence, check_every_s=every, check_timeout_s=timeout, check_failures=failures)
+    return _change_endpoint(spec, sentence, check_every_s=every, check_timeout_s=timeout, check_failures=failures)
 
 
-def _use_local_server(question: Question) -> Changed:
-    balanced = question.plane.balanced
-    return _change_plane(question, f"point {' and '.join(balanced)} to the API server of the same node", balanced=())
+def _use_local_server(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    remote = [name for name in ELECTED if not all(process.is_local for process in plane.list_processes(name))]
+
+    def localize(process: Process) -> Process:
+        return replace(process, endpoint=point_to(process.host)) if plane.get(process.host, API_SERVER) else process
+
+    return _change_processes(spec, f"point {' and '.join(remote)} to the API server of the same node", remote, localize)
 
 
 # ---- machines
 
 
-def _add_hosts(question: Question, component: str, wanted: int, components: tuple[str, ...]) -> tuple[Host, ...]:
-    """Return the machines with further ones, each in the zone that has the fewest of a component. They run no workloads."""
-    hosts = [*question.plane.hosts]
-    while (zones := Counter(host.zone for host in hosts if component in host.components)).total() < wanted:
-        hosts.append(Host(f"new-{len(hosts)}", min(question.plane.zones, key=zones.__getitem__), components))
-    return tuple(hosts)
+def _add_hosts(plane: Plane, component: str, wanted: int, components: tuple[str, ...]) -> Plane:
+    """Return the plane with further machines, each in the zone that has the fewest of a component. They run no workloads."""
+    while (zones := _count_by_zone(plane, component)).total() < wanted:
+        plane = _add_host(plane, Host(f"new-{len(plane.hosts)}", min(plane.zones, key=zones.__getitem__)), components)
+    return plane
 
 
-def _describe_zones(hosts: Sequence[Host], component: str) -> str:
-    zones = Counter(host.zone for host in hosts if component in host.components)
+def _add_host(plane: Plane, host: Host, components: tuple[str, ...]) -> Plane:
+    """Add a machine, and tell the clients of etcd and the endpoints about it."""
+    if API_SERVER in components and plane.endpoint.is_elected:
+        components += (ENDPOINT,)
+    processes = [*plane.processes, *[_copy_process(plane, component, host.name) for component in components]]
+    if components == (ETCD,):
+        processes = [replace(own, members=(*own.members, host.name)) if own.component == API_SERVER else own for own in processes]
+    plane = replace(plane, hosts=(*plane.hosts, host), processes=tuple(processes))
+    if API_SERVER in components:
+        for endpoint in dict.fromkeys([plane.endpoint, plane.service, *[process.endpoint for process in processes]]):
+            if endpoint and endpoint.kind != "single":
+                plane = plane.swap_endpoint(endpoint, replace(endpoint, backends=(*endpoint.backends, host.name)))
+    return plane
+
+
+def _count_by_zone(plane: Plane, component: str) -> Counter[str]:
+    return Counter(plane.by_name[host].zone for host in plane.list_hosts(component))
+
+
+def _describe_zones(plane: Plane, component: str) -> str:
+    zones = _count_by_zone(plane, component)
     return f" ({join_with_and(f'{number} in zone {zone}' for zone, number in zones.items())})" if len(zones) > 1 else ""
 
 
-def _add_members(wanted: int, question: Question) -> Changed:
-    if DATASTORE in question.plane.by_name:
+def _add_members(wanted: int, spec: ClusterSpec) -> Changed:
+    if DATASTORE in spec.plane.by_name or len(spec.plane.list_hosts(ETCD)) >= wanted:
         return None
-    is_stacked = question.plane.uses_local_member
-    hosts = _add_hosts(question, ETCD, wanted, (ETCD, *SERVING) if is_stacked else (ETCD,))
-    return _change_plane(question, f"run {wanted} {'control-plane nodes' if is_stacked else 'members of etcd'}", hosts=hosts)
+    is_stacked = _is_stacked(spec.plane)
+    plane = _add_hosts(spec.plane, ETCD, wanted, (ETCD, *SERVING) if is_stacked else (ETCD,))
+    return f"run {wanted} {'control-plane nodes' if is_stacked else 'members of etcd'}", replace(spec, plane=plane)
 
 
-def _add_servers(wanted: int, question: Question) -> Changed:
-    plane = question.plane
-    if plane.uses_local_member:
+def _add_servers(wanted: int, spec: ClusterSpec) -> Changed:
+    zones = _count_by_zone(spec.plane, API_SERVER)
+    if len(zones) < min(wanted, len(spec.plane.zones)):
+        wanted = max(wanted, zones.total() + 1)
+    if any(server.is_local for server in spec.plane.list_processes(API_SERVER)) or zones.total() >= wanted:
         return None
-    servers = [plane.by_name[name] for name in plane.list_hosts(API_SERVER)]
-    if len({server.zone for server in servers}) < min(wanted, len(plane.zones)):
-        wanted = max(wanted, len(servers) + 1)
-    hosts = _add_hosts(question, API_SERVER, wanted, SERVING)
-    return _change_plane(question, f"run {wanted} control-plane nodes{_describe_zones(hosts, API_SERVER)}", hosts=hosts)
+    plane = _add_hosts(spec.plane, API_SERVER, wanted, SERVING)
+    return f"run {wanted} control-plane nodes{_describe_zones(plane, API_SERVER)}", replace(spec, plane=plane)
 
 
-def _spread_members(question: Question) -> Changed:
+def _spread_members(spec: ClusterSpec) -> Changed:
     """Move the machines of members until no zone has half of them."""
-    plane = question.plane
+    plane = spec.plane
     members = [plane.by_name[name] for name in plane.list_hosts(ETCD)]
     most = max(1, (len(members) - 1) // 2)
     sizes = Counter(member.zone for member in members)
@@ -247,98 +391,109 @@ def _spread_members(question: Question) -> Changed:
         f"{number} from zone {old} to {f'zone {new}' if new in plane.zones else f'a further zone ({new})'}"
         for (old, new), number in routes.items()
     ]
-    if question.workloads:
+    if spec.workloads:
         objects = tuple(
             copy_node(value, moved[fields.name(value)]) if value["kind"] == "Node" and fields.name(value) in moved else value
-            for value in question.workloads.problem.objects
+            for value in spec.workloads.problem.objects
         )
-        question = replace(question, workloads=question.workloads.change(objects))
+        spec = replace(spec, workloads=spec.workloads.change(objects))
     hosts = tuple(moved.get(host.name, host) for host in plane.hosts)
-    return _change_plane(question, f"spread the members of etcd: move {join_with_and(moves)}", hosts=hosts)
+    return _change_plane(spec, f"spread the members of etcd: move {join_with_and(moves)}", hosts=hosts)
 
 
-def _stack_etcd(question: Question) -> Changed:
-    plane = question.plane
+def _stack_etcd(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
     if not set(plane.list_hosts(API_SERVER)) <= set(plane.list_hosts(ETCD)):
         return None
-    return _change_plane(question, "give each API server only its own member in --etcd-servers", uses_local_member=True)
+    sentence = "give each API server only its own member in --etcd-servers"
+    return _change_processes(spec, sentence, (API_SERVER,), lambda server: replace(server, members=(server.host,)))
 
 
 # ---- timers
 
 
-def _elect_sooner(question: Question) -> Changed:
+def _elect_sooner(spec: ClusterSpec) -> Changed:
     sentence = "give etcd --election-timeout=1000 and --heartbeat-interval=100, if its network allows that"
-    return _change_timers(question, sentence, etcd_election=min(1.0, question.plane.timers.etcd_election))
+    if all(member.timers.etcd_election <= 1 for member in spec.plane.list_processes(ETCD)):
+        return None
+    return _change_timers(spec, sentence, ETCD, etcd_election=1.0)
 
 
-def _shorten_leases(lease: int, renew: int, retry: int, question: Question) -> Changed:
-    elections = dict(question.plane.timers.elections)
-    for component, timing in elections.items():
-        if timing.lease_duration > lease:
-            elections[component] = Timing(Fraction(lease), Fraction(renew), Fraction(retry), timing.release_on_cancel)
+def _shorten_leases(components: Collection[str], lease: int, renew: int, retry: int, spec: ClusterSpec) -> Changed:
+    def shorten(process: Process) -> Process:
+        timing = process.timers.election
+        if timing.lease_duration <= lease or process.endpoint is None:
+            return process
+        timing = Timing(Fraction(lease), Fraction(renew), Fraction(retry), timing.release_on_cancel)
+        return replace(process, timers=process.timers._replace(election=timing))
+
     flags = f"--leader-elect-lease-duration={lease}s, -renew-deadline={renew}s and -retry-period={retry}s"
-    return _change_timers(question, f"set {flags}, with which a leader exits after shorter outages", elections=elections)
+    if ENDPOINT in components:
+        flags = f"vip_leaseduration={lease}, vip_renewdeadline={renew} and vip_retryperiod={retry} of kube-vip"
+    elif components != ELECTED:
+        flags = f"its lease duration to {lease} s, renew deadline to {renew} s and retry period to {retry} s"
+    return _change_processes(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
 
 
-def _tolerate_less(question: Question) -> Changed:
-    default = question.plane.timers.toleration
+def _tolerate_less(spec: ClusterSpec) -> Changed:
+    default = spec.plane.eviction_timers[0].toleration
     profiles = tuple(
         profile._replace(toleration_s=min(TOLERATION_S, default if profile.toleration_s is None else profile.toleration_s))
-        for profile in question.profiles
+        for profile in spec.profiles
     )
     sentence = f"let the pods tolerate node.kubernetes.io/unreachable with tolerationSeconds: {TOLERATION_S:g}"
-    return sentence, replace(question, profiles=profiles)
+    return sentence, replace(spec, profiles=profiles)
 
 
-def _keep_evicting(question: Question) -> Changed:
-    return _change_controllers(question, "unhealthy-zone-threshold", 1)
+def _keep_evicting(spec: ClusterSpec) -> Changed:
+    return _change_controllers(spec, "unhealthy-zone-threshold", 1)
 
 
-def _taint_faster(question: Question) -> Changed:
-    return _change_controllers(question, "node-eviction-rate", max(2, question.plane.timers.controllers.node_eviction_rate))
+def _taint_faster(spec: ClusterSpec) -> Changed:
+    return _change_controllers(spec, "node-eviction-rate", max(2, spec.plane.eviction_timers[0].controllers.node_eviction_rate))
 
 
-def _notice_sooner(question: Question) -> Changed:
-    timers = question.plane.timers
+def _notice_sooner(spec: ClusterSpec) -> Changed:
+    timers = spec.plane.eviction_timers[0]
     three_heartbeats = 0.75 * timers.node_lease
     return _change_controllers(
-        question, "node-monitor-grace-period", min(three_heartbeats, timers.controllers.node_monitor_grace_period), "s"
+        spec, "node-monitor-grace-period", min(three_heartbeats, timers.controllers.node_monitor_grace_period), "s"
     )
 
 
-def _fence(question: Question) -> Changed:
+def _fence(spec: ClusterSpec) -> Changed:
     sentence = f"within {FENCING_S:g} s, power a dead node off and taint it node.kubernetes.io/out-of-service (`fencing`)"
-    return _change_plane(question, sentence, fencing=min(FENCING_S, question.plane.fencing or inf))
+    return _change_plane(spec, sentence, fencing=min(FENCING_S, spec.plane.fencing or inf))
 
 
 # ---- placement
 
 
-def _change_objects(question: Question, sentence: str, objects: Sequence[Json]) -> Changed:
-    assert question.workloads
-    if tuple(objects) == question.workloads.problem.objects:
+def _change_objects(spec: ClusterSpec, sentence: str, objects: Sequence[Json]) -> Changed:
+    assert spec.workloads
+    if tuple(objects) == spec.workloads.problem.objects:
         return None
-    return sentence, replace(question, workloads=question.workloads.change(tuple(objects)))
+    return sentence, replace(spec, workloads=spec.workloads.change(tuple(objects)))
 
 
-def _relax_spread(question: Question) -> Changed:
-    assert question.workloads
-    objects = [deepcopy(value) if find_pod_template(value) else value for value in question.workloads.problem.objects]
+def _relax_spread(spec: ClusterSpec) -> Changed:
+    assert spec.workloads
+    objects = [deepcopy(value) if find_pod_template(value) else value for value in spec.workloads.problem.objects]
     for value in objects:
         for constraint in fields.items(find_pod_template(value), "spec", "topologySpreadConstraints"):
             constraint["nodeTaintsPolicy"] = "Honor"
-    return _change_objects(question, "give the topologySpreadConstraints nodeTaintsPolicy: Honor", objects)
+    return _change_objects(spec, "give the topologySpreadConstraints nodeTaintsPolicy: Honor", objects)
 
 
-def _add_workers(question: Question) -> Changed:
-    assert question.workloads
-    objects = question.workloads.problem.objects
+def _add_workers(spec: ClusterSpec) -> Changed:
+    assert spec.workloads
+    objects = spec.workloads.problem.objects
     nodes = {fields.name(value): value for value in objects if value["kind"] == "Node"}
-    models = {host.zone: nodes[host.name] for host in question.plane.hosts if host.is_worker}
+    models = {host.zone: nodes[host.name] for host in spec.plane.hosts if host.name in spec.plane.workers}
     if not models:
         return None
-    added = [Host(f"new-worker-{number}", zone, (KUBELET,)) for number, zone in enumerate(question.plane.zones)]
+    added = [Host(f"new-worker-{number}", zone) for number, zone in enumerate(spec.plane.zones)]
     copies = [copy_node(models.get(host.zone) or next(iter(models.values())), host) for host in added]
-    question = replace(question, plane=replace(question.plane, hosts=(*question.plane.hosts, *added)))
-    return _change_objects(question, "add a worker to each zone", [*objects, *copies])
+    for host in added:
+        spec = replace(spec, plane=_add_host(spec.plane, host, (KUBELET,)))
+    return _change_objects(spec, "add a worker to each zone", [*objects, *copies])

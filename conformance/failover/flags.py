@@ -11,7 +11,7 @@ from fractions import Fraction
 from math import isfinite
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.plane import ELECTED, ETCD, KUBELET, Timers
+from kubeproof.conformance.failover.records import ETCD, KUBELET, Timers
 from kubeproof.conformance.failover.versions import Version
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -85,10 +85,10 @@ def is_irrelevant(name: str) -> bool:
     return any(re.fullmatch(pattern, name) for pattern in IRRELEVANT.values())
 
 
-def read_timers(flags: Flags, version: Version) -> tuple[Timers, list[str]]:
-    """Return the timers, and the flags that are not modelled. Raises InvalidInput."""
+def read_timers(flags: Flags, version: Version) -> tuple[dict[str, Timers], list[str]]:
+    """Return the timers of each component, and the flags that are not modelled. Raises InvalidInput."""
     reader = _Reader(flags)
-    usual = Timers({})
+    usual = Timers()
     grace_period = OLD_GRACE_PERIOD_S if version.has(Older.SHORT_NODE_GRACE) else DEFAULT.node_monitor_grace_period
     if version.minor is None or version.has(Older.POD_EVICTION_TIMEOUT):
         reader.read(*EVICTION_TIMEOUT, 0.0, parse_duration)  # It must be valid, and has no effect.
@@ -108,18 +108,24 @@ def read_timers(flags: Flags, version: Version) -> tuple[Timers, list[str]]:
     if not 5 * reader.read(ETCD, "heartbeat-interval", 100, least=1) <= election_ms <= 50_000:
         problem = "expected an election-timeout of at least five times the heartbeat-interval, and at most 50000"
         raise reader.reject(ETCD, ("election-timeout", "heartbeat-interval"), problem)
-    timers = Timers(
-        {component: reader.read_election(component) for component in ELECTED},
-        controllers,
-        etcd_election=election_ms / 1000,
-        toleration=reader.read(API_SERVER, "default-unreachable-toleration-seconds", usual.toleration),
-        shutdown_delay=reader.read(API_SERVER, "shutdown-delay-duration", usual.shutdown_delay, parse_duration),
-        node_lease=reader.read(KUBELET, "nodeLeaseDurationSeconds", usual.node_lease, least=1),
-        manager_qps=reader.read(CONTROLLER_MANAGER, "kube-api-qps", usual.manager_qps, least=1),
-        scheduler_qps=reader.read(SCHEDULER, "kube-api-qps", usual.scheduler_qps, least=1),
-    )
+    timers = {
+        ETCD: Timers(etcd_election=election_ms / 1000),
+        API_SERVER: Timers(
+            toleration=reader.read(API_SERVER, "default-unreachable-toleration-seconds", usual.toleration),
+            shutdown_delay=reader.read(API_SERVER, "shutdown-delay-duration", usual.shutdown_delay, parse_duration),
+        ),
+        CONTROLLER_MANAGER: Timers(
+            reader.read_election(CONTROLLER_MANAGER),
+            controllers,
+            manager_qps=reader.read(CONTROLLER_MANAGER, "kube-api-qps", usual.manager_qps, least=1),
+        ),
+        SCHEDULER: Timers(
+            reader.read_election(SCHEDULER), scheduler_qps=reader.read(SCHEDULER, "kube-api-qps", usual.scheduler_qps, least=1)
+        ),
+        KUBELET: Timers(node_lease=reader.read(KUBELET, "nodeLeaseDurationSeconds", usual.node_lease, least=1)),
+    }
     unmodelled = [*reader.list_unmodelled()]
-    if controllers.node_monitor_grace_period <= timers.node_lease / 4:
+    if controllers.node_monitor_grace_period <= timers[KUBELET].node_lease / 4:
         unmodelled.append("a node-monitor-grace-period within the interval of heartbeats, with which healthy nodes flap")
     return timers, unmodelled
 

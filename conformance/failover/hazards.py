@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.failover.plane import ELECTED, ETCD, KUBELET, Plane
-from kubeproof.conformance.failover.stories import Story
+from kubeproof.conformance.failover.faults import Schedule
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET
 from kubeproof.conformance.run.details.failover import FailoverHazard
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -54,10 +55,10 @@ def tabulate_hazards(release: Release) -> dict[str, dict[str, tuple[str, ...]]]:
     }
 
 
-def list_hazards(plane: Plane, objects: Iterable[Json], story: Story) -> Iterator[FailoverHazard]:
-    """Yield the hazards of some objects in a story."""
+def list_hazards(plane: Plane, objects: Iterable[Json], schedule: Schedule) -> Iterator[FailoverHazard]:
+    """Yield the hazards of some objects in a schedule."""
     table = tabulate_hazards(plane.release)
-    faults = set(_translate_faults(plane, story))
+    faults = set(_translate_faults(plane, schedule))
     kinds = {
         _choose_workload(value): value["kind"] for value in objects if value["kind"] in WORKLOADS and not fields.owners(value)
     }
@@ -73,11 +74,11 @@ def _choose_workload(value: Json) -> str:
     return "statefulset-claims" if deletes_claims else WORKLOADS[value["kind"]]
 
 
-def _translate_faults(plane: Plane, story: Story) -> Iterator[str]:
-    for fault in story:
+def _translate_faults(plane: Plane, schedule: Schedule) -> Iterator[str]:
+    for fault in schedule:
         names = {ETCD: "etcd-leader", API_SERVER: "apiserver", KUBELET: "node"}
         names |= dict.fromkeys(ELECTED, "crash" if fault.manner.ends_processes else "partition")
         components = (
-            [fault.component] if fault.component else {name for host in fault.hosts for name in plane.by_name[host].components}
+            [fault.component] if fault.component else {name for host in fault.hosts for name in plane.list_components(host)}
         )
         yield from (names[component] for component in components if component in names)

@@ -6,39 +6,34 @@ import re
 from collections.abc import Iterator, Mapping
 from itertools import count
 from math import inf
+from typing import NamedTuple
 
 from kubeproof.conformance.failover.description import Description, ExternalEtcd, GivenEndpoint, read_seconds
 from kubeproof.conformance.failover.discovery import Discovery
+from kubeproof.conformance.failover.expansion import connect_clients
 from kubeproof.conformance.failover.flags import ETCD_SERVERS, Flags, read_timers
-from kubeproof.conformance.failover.plane import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, SERVING, Durations, Host, Plane
-from kubeproof.conformance.failover.stories import list_targets
+from kubeproof.conformance.failover.plane import Durations, Plane
+from kubeproof.conformance.failover.records import DATASTORE, ETCD, KUBELET, SERVING, Endpoint, Host, Process, Timers
 from kubeproof.conformance.failover.versions import Version, parse_version
 from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import NODES_MAX, OLD_ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import is_down
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.outages import find_control_plane
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.endpoint import Endpoint
 from kubeproof.impl.controllers.zones import EXCLUDED
 from kubeproof.impl.release import MIXED, Older
 
 REPLICAS_MAX = 15
 """The most members of etcd, and the most control-plane nodes."""
-ENDPOINTS = {
-    "balancer": Endpoint(10.0, 3, check_timeout_s=2.0),
-    # The next holder of a virtual address resets the connections that it does not know.
-    "vip": Endpoint(1.0, 5, closes_connections=True, check_timeout_s=0.0),
-    # A proxy on each node avoids a server as soon as it cannot connect to it.
-    "local": Endpoint(1.0, 1, check_timeout_s=1.0, checks_readiness=False, notices_shutdown=False),
-    # Go's dialer tries the next address if one refuses the connection.
-    "dns": Endpoint(1.0, 1, check_timeout_s=1.0, checks_readiness=False, notices_shutdown=False),
-    "single": Endpoint(),
-}
-"""The defaults of each kind."""
-CHECKS = ("/readyz", "/healthz", "/livez", "tcp", "ping")
 LOOPBACK = ("127.0.0.1", "localhost", "[::1]")
+
+
+class _Machine(NamedTuple):
+    name: str
+    zone: str
+    components: tuple[str, ...]
+    is_reliable: bool = False
 
 
 class Layout:
@@ -59,26 +54,28 @@ class Layout:
         # A description has defaults, but a running cluster has some endpoint that its dump does not show.
         self.is_endpoint_guessed = endpoint is None and len(servers) > 1 and bool(found.nodes)
         endpoint = endpoint or GivenEndpoint("balancer" if len(servers) > 1 else "single")
-        if endpoint.zone is not None:
-            hosts.append(Host(ENDPOINT, endpoint.zone, (ENDPOINT,)))
-        elif any(ENDPOINT in list_targets(steps) for steps in given.stories.values()):
-            hosts.append(Host(ENDPOINT, "", (ENDPOINT,), is_reliable=True))
-        of_nodes = _find_node_endpoint(given, endpoint)
+        self._uses_local_member = len(self._etcd_addresses) < 2 and all(ETCD in host.components for host in servers)
+        seconds = _read_durations(given, found)
+        timers[API_SERVER] = timers[API_SERVER]._replace(liveness=seconds.pop("liveness", Timers().liveness))
         self.plane = Plane(
             version,
-            tuple(hosts),
-            timers,
-            endpoint.kind,
-            _read_endpoint(endpoint, "endpoint"),
-            balanced=tuple(component for component in ELECTED if component in (of_nodes or endpoint).used_by),
-            uses_local_member=len(self._etcd_addresses) < 2 and all(ETCD in host.components for host in servers),
-            durations=_read_durations(given, found),
+            tuple(Host(host.name, host.zone, host.is_reliable) for host in hosts),
+            tuple(self._list_processes(hosts, timers)),
+            Endpoint("single", ()),
+            durations=Durations(**seconds),
             fencing=None if given.fencing is None else read_seconds(given.fencing, ("fencing",)),
-            node_endpoint=(of_nodes.kind, _read_endpoint(of_nodes, "node-endpoint")) if of_nodes else None,
         )
         self._check_counts()
+        self.plane = connect_clients(self.plane, given, endpoint)
         self._check_etcd_servers()
         self._check_age()
+
+    def _list_processes(self, hosts: list[_Machine], timers: Mapping[str, Timers]) -> Iterator[Process]:
+        members = tuple(host.name for host in hosts if ETCD in host.components)
+        for host in hosts:
+            used = (host.name,) if self._uses_local_member else members
+            for component in host.components:
+                yield Process(component, host.name, timers=timers[component], members=used if component == API_SERVER else ())
 
     def _check_counts(self) -> None:
         if not self.plane.list_hosts(API_SERVER):
@@ -91,7 +88,7 @@ class Layout:
     def _check_etcd_servers(self) -> None:
         addresses = self._etcd_addresses
         is_own = any(address in LOOPBACK for address in addresses) or len(self._found.etcd_servers) > 1
-        if self._given.etcd == "managed" or (self.plane.uses_local_member and is_own):
+        if self._given.etcd == "managed" or (self._uses_local_member and is_own):
             return
         if addresses and len(addresses) != len(self.plane.list_hosts(ETCD)):
             self.doubts["etcd-servers"] = "etcd-servers of kube-apiserver, which has not one address for each member"
@@ -117,14 +114,14 @@ class Layout:
             self.doubts["release"] = f"Kubernetes {text} (choose the nearest with --release)"
             return Version()
 
-    def _count_nodes(self) -> Iterator[Host]:
+    def _count_nodes(self) -> Iterator[_Machine]:
         zones = self._given.zones
         if sum(zone.control_plane + zone.workers for zone in zones.values()) > NODES_MAX:
             raise reject_key(("zones",), f"expected at most {NODES_MAX:,} nodes")
         yield from _name_hosts("cp", {name: zone.control_plane for name, zone in zones.items()}, (*SERVING, KUBELET))
         yield from _name_hosts("worker", {name: zone.workers for name, zone in zones.items()}, (KUBELET,))
 
-    def _read_nodes(self) -> Iterator[Host]:
+    def _read_nodes(self) -> Iterator[_Machine]:
         """Yield the Nodes of a dump. A managed cluster does not list its control plane, so the file may add that."""
         servers = find_control_plane(self._found.nodes, self._found.pods).servers
         if self._given.zones and (servers or any(zone.workers for zone in self._given.zones.values())):
@@ -140,9 +137,9 @@ class Layout:
             if any(key.endswith(".io/node-args") and "-arg" in text for key, text in annotations.items()):
                 self.doubts["node-args"] = f"the flags in the annotation node-args of the node {name}"
             zone = labels.get(OLD_ZONE) or labels.get(fields.ZONE, "")
-            yield Host(name, zone, (*SERVING, KUBELET) if name in servers else (KUBELET,))
+            yield _Machine(name, zone, (*SERVING, KUBELET) if name in servers else (KUBELET,))
 
-    def _add_members(self, hosts: list[Host]) -> list[Host]:
+    def _add_members(self, hosts: list[_Machine]) -> list[_Machine]:
         etcd = self._given.etcd
         further = {name: zone.etcd for name, zone in self._given.zones.items() if zone.etcd}
         if further and etcd not in (None, "stacked"):
@@ -150,7 +147,7 @@ class Layout:
         if sum(further.values()) > REPLICAS_MAX:
             raise reject_key(("zones",), f"expected at most {REPLICAS_MAX} members")
         if etcd == "managed":
-            return [*hosts, Host(DATASTORE, "", (ETCD,), is_reliable=True)]
+            return [*hosts, _Machine(DATASTORE, "", (ETCD,), is_reliable=True)]
         if isinstance(etcd, ExternalEtcd):
             if sum(etcd.external.values()) > REPLICAS_MAX:
                 raise reject_key(("etcd", "external"), f"expected at most {REPLICAS_MAX} members")
@@ -158,7 +155,7 @@ class Layout:
         members = {host.name for host in hosts if API_SERVER in host.components}
         if etcd is None:
             members = self._find_members() or members
-        external = [Host(name, "", (ETCD,)) for name in sorted(members.difference(host.name for host in hosts))]
+        external = [_Machine(name, "", (ETCD,)) for name in sorted(members.difference(host.name for host in hosts))]
         if external and any(host.zone for host in hosts):
             self.doubts[ETCD] = "the zones of the external etcd (write `etcd: {external: {ZONE: MEMBERS}}`)"
         return [
@@ -183,48 +180,14 @@ class Layout:
         return {names.get(address, address) for address in self._etcd_addresses}
 
 
-def _name_hosts(prefix: str, counts: Mapping[str, int], components: tuple[str, ...]) -> list[Host]:
+def _name_hosts(prefix: str, counts: Mapping[str, int], components: tuple[str, ...]) -> list[_Machine]:
     numbers = count(1)
-    return [Host(f"{prefix}-{next(numbers)}", zone, components) for zone, size in counts.items() for _ in range(size)]
+    return [_Machine(f"{prefix}-{next(numbers)}", zone, components) for zone, size in counts.items() for _ in range(size)]
 
 
-def _find_node_endpoint(given: Description, of_users: GivenEndpoint) -> GivenEndpoint | None:
-    endpoint = GivenEndpoint(given.node_endpoint) if isinstance(given.node_endpoint, str) else given.node_endpoint
-    if endpoint and endpoint.zone is not None:
-        raise reject_key(("node-endpoint", "zone"), "expected a zone only in `endpoint`")
-    if endpoint and of_users.used_by:
-        raise reject_key(("endpoint", "used-by"), "expected this key in `node-endpoint`")
-    return endpoint
-
-
-def _read_endpoint(given: GivenEndpoint, key: str) -> Endpoint:
-    check = given.check
-    keys = (key, "check")
-    endpoint = ENDPOINTS[given.kind]
-    endpoint = endpoint._replace(check_failures=check.failures or endpoint.check_failures, check_successes=check.successes)
-    if check.every is not None:
-        every_s = read_seconds(check.every, (*keys, "every"))
-        if every_s < 0.1:
-            raise reject_key((*keys, "every"), f"expected at least 100ms, got {check.every}")
-        endpoint = endpoint._replace(check_every_s=every_s, check_timeout_s=min(every_s, endpoint.check_timeout_s))
-    if check.timeout is not None:
-        endpoint = endpoint._replace(check_timeout_s=read_seconds(check.timeout, (*keys, "timeout")))
-    # A virtual address watches the API server only if it is told to, as by keepalived's track_script.
-    path = check.path or ("ping" if given.kind == "vip" else None)
-    if path is not None:
-        if path not in CHECKS:
-            raise reject_key((*keys, "path"), explain_unknown_value(path, CHECKS))
-        endpoint = endpoint._replace(
-            checks_port=path != "ping", checks_readiness=path.startswith("/"), notices_shutdown=path == "/readyz"
-        )
-    if given.closes_connections is not None:
-        endpoint = endpoint._replace(closes_connections=given.closes_connections)
-    return endpoint
-
-
-def _read_durations(given: Description, found: Discovery) -> Durations:
+def _read_durations(given: Description, found: Discovery) -> dict[str, float]:
     seconds = {"liveness": max(found.liveness)} if found.liveness else {}
     for name, value in given.durations.items():
         is_off = name == "liveness" and value == "never"
         seconds[name.replace("-", "_")] = inf if is_off else read_seconds(value, ("durations", name))
-    return Durations(**seconds)
+    return seconds

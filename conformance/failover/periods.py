@@ -50,6 +50,11 @@ def find_overlaps(parts: Sequence[Iterable[Period]], count: int) -> list[Period]
     return unite(overlaps)
 
 
+def intersect(parts: Sequence[Iterable[Period]]) -> list[Period]:
+    """Return the periods in which all of some parts are unavailable."""
+    return find_overlaps(parts, len(parts))
+
+
 def subtract(periods: Iterable[Period], gaps: Iterable[Period]) -> list[Period]:
     """Return the parts of some periods that are in none of the gaps."""
     parts = [*periods]
@@ -58,6 +63,11 @@ def subtract(periods: Iterable[Period], gaps: Iterable[Period]) -> list[Period]:
         after = [part._replace(start=max(part.start, gap.end)) for part in parts if part.end > gap.end]
         parts = before + after
     return unite(parts)
+
+
+def drop_past(periods: Iterable[Period]) -> list[Period]:
+    """Return what is left of some periods at the start of a failure."""
+    return unite(period._replace(start=max(0.0, period.start)) for period in periods if period.end >= 0)
 
 
 def finish_work(start: float, seconds: float, interruptions: Iterable[Period]) -> Period:

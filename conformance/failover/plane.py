@@ -1,43 +1,16 @@
-"""A user's control plane: where its components run, how they reach each other, and their timers. Times are in seconds."""
+"""A user's control plane as a whole: its records (records.py), and the look-ups among them. Times are in seconds."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
+from kubeproof.conformance.failover.records import COMPONENTS, KUBELET, Endpoint, Health, Host, Process, Timers
 from kubeproof.conformance.failover.versions import Version
-from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.endpoint import Endpoint
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
-from kubeproof.impl.controllers import DEFAULT, Options
 from kubeproof.impl.release import Release
-
-ETCD = "etcd"
-KUBELET = "kubelet"
-ENDPOINT = "endpoint"
-DATASTORE = "datastore"
-ELECTED = (CONTROLLER_MANAGER, SCHEDULER)
-SERVING = (API_SERVER, *ELECTED)
-"""What every control-plane node runs."""
-EndpointKind = Literal["balancer", "vip", "local", "dns", "single"]
-
-
-class Host(NamedTuple):
-    """A machine and what runs on it. It is a Node if it has a kubelet."""
-
-    name: str
-    zone: str
-    components: tuple[str, ...]
-    is_reliable: bool = False
-    """Whether it stands for a redundant service, which fails only in a story that names it."""
-
-    @property
-    def is_worker(self) -> bool:
-        """Whether it has no part of the control plane."""
-        return self.components == (KUBELET,)
 
 
 class Durations(NamedTuple):
@@ -48,22 +21,6 @@ class Durations(NamedTuple):
     apiserver_start: float = 5.0
     pod_start: float = 2.0
     member_join: float = 30.0
-    liveness: float = 80.0
-    """An API server without etcd is restarted after this time: kubeadm's probe fails 8 times, every 10 s."""
-
-
-class Timers(NamedTuple):
-    """The flags that decide how long a failover takes."""
-
-    elections: Mapping[str, Timing]
-    controllers: Options = DEFAULT
-    etcd_election: float = 1.0
-    toleration: float = 300.0
-    """For how long a pod without a toleration of its own stays on an unreachable node."""
-    shutdown_delay: float = 0.0
-    node_lease: float = 40.0
-    manager_qps: float = 20.0
-    scheduler_qps: float = 50.0
 
 
 @dataclass(frozen=True)
@@ -72,30 +29,14 @@ class Plane:
 
     version: Version
     hosts: tuple[Host, ...]
-    timers: Timers
-    endpoint_kind: EndpointKind
+    processes: tuple[Process, ...]
     endpoint: Endpoint
-    balanced: tuple[str, ...] = ()
-    """The elected components that use the endpoint, as kubelets and users do. The others use their node's API server."""
-    uses_local_member: bool = True
-    """Whether each API server knows only the member of etcd on its own node, as with kubeadm."""
+    """The address at which users reach the API."""
     durations: Durations = field(default_factory=Durations)
     fencing: float | None = None
     """The time after which something outside Kubernetes gives a dead node the taint `out-of-service`."""
-    node_endpoint: tuple[EndpointKind, Endpoint] | None = None
-    """That of kubelets and components, if only users have `endpoint`."""
-
-    @cached_property
-    def for_nodes(self) -> Plane:
-        """The plane with the endpoint that kubelets and components use."""
-        if self.node_endpoint is None:
-            return self
-        kind, endpoint = self.node_endpoint
-        return replace(self, hosts=self.list_without_balancer(), endpoint_kind=kind, endpoint=endpoint, node_endpoint=None)
-
-    def list_without_balancer(self) -> tuple[Host, ...]:
-        """Return the hosts with nothing on that of the balancer, which stories may still name."""
-        return tuple(host._replace(components=()) if ENDPOINT in host.components else host for host in self.hosts)
+    service: Endpoint | None = None
+    """The Service `kubernetes`, if the outages of its clients are wanted."""
 
     @property
     def release(self) -> Release:
@@ -120,15 +61,89 @@ class Plane:
             zones.setdefault(host.zone, []).append(host)
         return zones
 
+    @cached_property
+    def workers(self) -> frozenset[str]:
+        """The nodes that have no part of the control plane."""
+        others = [self.list_hosts(component) for component in COMPONENTS if component != KUBELET]
+        return frozenset(self.list_hosts(KUBELET)).difference(*others)
+
+    @cached_property
+    def operators(self) -> list[str]:
+        """The names of the user's own components, each of which elects a leader."""
+        return [component for component in self._by_component if component not in COMPONENTS]
+
+    @cached_property
+    def node_endpoints(self) -> dict[Endpoint, list[str]]:
+        """The working nodes by the address that their kubelets and kube-proxies use."""
+        nodes: dict[Endpoint, list[str]] = {}
+        for kubelet in self.list_running(KUBELET):
+            nodes.setdefault(self.get_endpoint(kubelet), []).append(kubelet.host)
+        return nodes
+
+    @cached_property
+    def node_endpoint(self) -> Endpoint:
+        """The address that most workers use, or else most nodes."""
+        sizes = {endpoint: (len(self.workers.intersection(own)), len(own)) for endpoint, own in self.node_endpoints.items()}
+        return max(sizes, key=sizes.__getitem__, default=self.endpoint)
+
+    @cached_property
+    def eviction_timers(self) -> list[Timers]:
+        """The distinct timers of the controller managers, each with the slowest of the other components."""
+        usual = Timers()
+
+        def list_timers(component: str) -> list[Timers]:
+            return [process.timers for process in self.list_running(component)] or [usual]
+
+        toleration = max(timers.toleration for timers in list_timers(API_SERVER))
+        node_lease = max(timers.node_lease for timers in list_timers(KUBELET))
+        scheduler_qps = min(timers.scheduler_qps for timers in list_timers(SCHEDULER))
+        return [
+            timers._replace(toleration=toleration, node_lease=node_lease, scheduler_qps=scheduler_qps)
+            for timers in dict.fromkeys(list_timers(CONTROLLER_MANAGER))
+        ]
+
+    @cached_property
+    def _by_component(self) -> dict[str, dict[str, Process]]:
+        index: dict[str, dict[str, Process]] = {}
+        for process in self.processes:
+            index.setdefault(process.component, {})[process.host] = process
+        return index
+
+    def swap_endpoint(self, old: Endpoint, new: Endpoint) -> Plane:
+        """Return the plane in which the clients of an endpoint use another. Components keep the API server beside them."""
+
+        def swap(process: Process) -> Process:
+            if process.endpoint != old or (process.is_local and process.component != KUBELET):
+                return process
+            return replace(process, endpoint=new)
+
+        return replace(
+            self,
+            processes=tuple(map(swap, self.processes)),
+            endpoint=new if self.endpoint == old else self.endpoint,
+            service=new if self.service == old else self.service,
+        )
+
+    def get(self, host: str, component: str) -> Process | None:
+        """Return the process of a component on a machine."""
+        return self._by_component.get(component, {}).get(host)
+
+    def get_endpoint(self, client: Process) -> Endpoint:
+        """Return the address that a process uses, which is that of users unless it has its own."""
+        return client.endpoint or self.endpoint
+
+    def list_processes(self, component: str) -> list[Process]:
+        """Return the processes of a component, also those that are down."""
+        return [*self._by_component.get(component, {}).values()]
+
+    def list_running(self, component: str) -> list[Process]:
+        """Return the processes of a component that are up before any failure."""
+        return [process for process in self.list_processes(component) if process.health is Health.UP]
+
     def list_hosts(self, component: str) -> list[str]:
-        """Return the names of the machines that run a component."""
-        return [host.name for host in self.hosts if component in host.components]
+        """Return the names of the machines that have a component."""
+        return [*self._by_component.get(component, ())]
 
-    def list_backends(self) -> list[str]:
-        """Return the machines whose API servers the endpoint leads to."""
-        servers = self.list_hosts(API_SERVER)
-        return servers[:1] if self.endpoint_kind == "single" else servers
-
-    def list_members(self, server: str) -> list[str]:
-        """Return the members of etcd that an API server uses."""
-        return [server] if self.uses_local_member else self.list_hosts(ETCD)
+    def list_components(self, host: str) -> list[str]:
+        """Return the components of a machine."""
+        return [component for component in (*COMPONENTS, *self.operators) if self.get(host, component)]

@@ -1,23 +1,25 @@
-"""Turns the files of `kubeproof failover` into a `Question`: a plane, its workloads, the failures to try, and the limits."""
+"""Turns the files of `kubeproof failover` into a `ClusterSpec`: a plane, its workloads, the failures to try, and the limits."""
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from math import inf
 
 from msgspec import structs
 
-from kubeproof.conformance.failover.description import Description, read_seconds
+from kubeproof.conformance.failover.description import Description
 from kubeproof.conformance.failover.discovery import Discovery, discover
-from kubeproof.conformance.failover.failures import KINDS, Failure, Kind, list_failures, read_kind, read_scripted
+from kubeproof.conformance.failover.failures import KINDS, Kind, read_kind, read_scripted
 from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT, make_flag
 from kubeproof.conformance.failover.layout import Layout
-from kubeproof.conformance.failover.plane import KUBELET, Host, Plane
-from kubeproof.conformance.failover.workloads import Profile, Workloads
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import KUBELET, Host
+from kubeproof.conformance.failover.spec import API_WRITES, LIMITS, ClusterSpec, read_accepted, read_limits
+from kubeproof.conformance.failover.workloads import Workloads
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
@@ -38,37 +40,8 @@ from kubeproof.conformance.systems.kubernetes.outages import CONTROL_PLANE_ROLES
 from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import FEATURES_SINCE, Release
 
-API_WRITES = "api-writes"
-LEADER = "leader"
-PODS_REPLACED = "pods-replaced"
-LIMITS = (API_WRITES, LEADER, PODS_REPLACED)
 
-
-@dataclass(frozen=True)
-class Question:
-    """All that a check needs. A fix is a changed copy."""
-
-    plane: Plane
-    kinds: tuple[Kind, ...]
-    stories: tuple[Failure, ...]
-    limits: Mapping[str, float]
-    """The longest outages that the user accepts. An infinite limit only requires a recovery."""
-    workloads: Workloads | None = None
-    profiles: tuple[Profile, ...] = ()
-    invariants: tuple[Invariant, ...] = ()
-    unmodelled: tuple[str, ...] = ()
-    """The settings that make every verdict unknown."""
-    omitted: tuple[str, ...] = ()
-    """The owners of pods that have no column."""
-    assumptions: tuple[str, ...] = ()
-
-    def list_failures(self, faults: int) -> list[Failure]:
-        """Return the rows of the table."""
-        traits = self.workloads.classify_nodes() if self.workloads else {}
-        return [*list_failures(self.plane, self.kinds, traits, faults), *self.stories]
-
-
-def read_question(paths: Sequence[str], limits: Limits, release: str | None = None) -> Question:
+def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) -> ClusterSpec:
     """Read a description, the files of a cluster, or both. Raises InvalidInput and LimitReached."""
     description = None
     sources: list[str | Printed] = []
@@ -127,7 +100,7 @@ def _require_distinct_keys(given: Description) -> None:
                 raise reject_key(("flags", component, name), "expected this flag once, with or without dashes")
 
 
-def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], limits: Limits) -> Question:
+def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], limits: Limits) -> ClusterSpec:
     locate = partial(os.path.join, os.path.dirname(origin.file))
     found = discover([*sources, *map(locate, given.sources)], limits)
     _require_distinct_keys(given)
@@ -138,9 +111,8 @@ def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], 
     }
     layout = Layout(given, found, flags)
     plane = layout.plane
-    required: dict[str, float] = {name: read_seconds(value, ("require", name)) for name, value in given.require.items()}
     unmodelled = [text for name, text in layout.doubts.items() if name not in given.ignore]
-    if layout.is_endpoint_guessed and API_WRITES in required:
+    if layout.is_endpoint_guessed and API_WRITES in given.require:
         unmodelled.append("the endpoint, which the input does not describe (write `endpoint`)")
     invariants = tuple(_read_invariants(given, origin))
     workloads = None
@@ -168,12 +140,11 @@ def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], 
     if invariants and not workloads:
         raise invariants[0].make_error("expected `workloads` for an invariant to be about")
     profiles = workloads.profiles if workloads else ()
-    recovering = LIMITS if profiles or omitted else (API_WRITES, LEADER)
-    return Question(
+    spec = ClusterSpec(
         plane,
         _read_kinds(given, plane),
         tuple(read_scripted(plane, name, steps) for name, steps in given.stories.items()),
-        required | {name: inf for name in recovering if name not in required},
+        read_limits(given, plane, has_workloads=bool(profiles or omitted)),
         workloads,
         profiles,
         invariants,
@@ -181,6 +152,7 @@ def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], 
         tuple(omitted),
         tuple(assumptions),
     )
+    return replace(spec, accepted=read_accepted(given, spec))
 
 
 def _list_newer_fields(objects: Sequence[Json], plane: Plane) -> list[str]:
@@ -202,7 +174,7 @@ def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
 
 def _read_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
     for when, expressions, others in ((ALWAYS, given.always, {}), (EVENTUALLY, given.eventually, given.always)):
-        taken = (*LIMITS, *PROPERTIES, *others)
+        taken = (*LIMITS, *given.operators, *PROPERTIES, *others)
         for invariant in read_invariants(expressions, origin.file, partial(origin.find_line, when), field=when, taken=taken):
             yield replace(invariant, is_eventual=when == EVENTUALLY).resolve(READABLE)
 
@@ -244,12 +216,12 @@ def _replace_nodes(inputs: Inputs, given: Description, plane: Plane) -> tuple[Js
     model = next(value for value in inputs.objects if value["kind"] == "Node")
     is_schedulable = given.schedulable_control_plane
     if is_schedulable is None:
-        is_schedulable = not any(host.is_worker for host in plane.hosts)
-    nodes = [copy_node(model, host) for host in plane.hosts if KUBELET in host.components]
+        is_schedulable = not plane.workers
+    nodes = [copy_node(model, host) for host in plane.hosts if plane.get(host.name, KUBELET)]
     for node in nodes:
         labels = node["metadata"]["labels"]
         labels.pop(CONTROL_PLANE_ROLES[0], None)
-        if not plane.by_name[fields.name(node)].is_worker:
+        if fields.name(node) not in plane.workers:
             labels[CONTROL_PLANE_ROLES[0]] = ""
             if not is_schedulable:
                 node["spec"] = {"taints": [{"key": CONTROL_PLANE_ROLES[0], "effect": "NoSchedule"}]}

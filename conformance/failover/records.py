@@ -110,11 +110,18 @@ class Endpoint:
     """Whether the processes of the component ENDPOINT provide it. A `lease` and an `etcd-session` elect one of them."""
     vrrp: Vrrp | None = None
     """How the address moves among several hosted balancers, or how soon a `vip` with a slower check leaves a lost machine."""
+    idle_timeout_s: float = inf
+    """It closes a connection that has carried nothing in either direction for so long, as HAProxy's `timeout server` does."""
     is_timed: bool = True
     """False for a `vip` of which the input names neither the program nor a timer."""
     settings: Mapping[str, Setting] = field(default_factory=dict, compare=False)
     """The values from which it was built, for output only."""
     source: Source | None = field(default=None, compare=False)
+
+    @property
+    def is_elected(self) -> bool:
+        """Whether the address is on the machine of the leader of the component ENDPOINT."""
+        return self.kind in ("lease", "etcd-session")
 
 
 @dataclass(frozen=True)
@@ -136,6 +143,11 @@ class Process:
     flags: Mapping[str, Setting] = field(default_factory=dict, compare=False)
     """The flags from which the other fields were read, for output only."""
     source: Source | None = field(default=None, compare=False)
+
+    @property
+    def is_local(self) -> bool:
+        """Whether it uses only the API server, or only the member of etcd, of its own machine."""
+        return self.members == (self.host,) or self.endpoint == point_to(self.host)
 
 
 def point_to(host: str) -> Endpoint:

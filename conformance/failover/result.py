@@ -8,50 +8,61 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import chain
 from math import ceil, inf
 from statistics import median
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.bounds import Bounds
-from kubeproof.conformance.failover.caveats import doubt_times, list_assumptions, list_notes
+from kubeproof.conformance.failover.caveats import (
+    doubt_times,
+    list_assumptions,
+    list_defects,
+    list_notes,
+    list_split_elections,
+    name_some,
+)
 from kubeproof.conformance.failover.failures import Failure
+from kubeproof.conformance.failover.faults import Manner, Schedule
 from kubeproof.conformance.failover.fixes import exceeds, find_fix
 from kubeproof.conformance.failover.hazards import list_hazards
-from kubeproof.conformance.failover.measures import (
-    Measure,
+from kubeproof.conformance.failover.outages import (
+    OutageBound,
     bound_failure,
-    bound_story,
+    bound_schedule,
     choose_goal,
     find_loss,
-    list_blinded,
+    list_bimodal,
     observe,
 )
 from kubeproof.conformance.failover.periods import Period, find_longest, format_seconds
-from kubeproof.conformance.failover.plane import ELECTED, KUBELET, Plane
-from kubeproof.conformance.failover.reading import API_WRITES, PODS_REPLACED, Question, read_question
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.reading import read_spec
+from kubeproof.conformance.failover.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.simulation import Goal, Observation, compute_read_chance, simulate
-from kubeproof.conformance.failover.stories import Manner, Story
+from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
-from kubeproof.conformance.run.details.failover import Excess, FailoverDetails, Outage, OutageTimes
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.details.failover import Excess, FailoverDetails, MissingPods, Outage, OutageTimes
+from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 KIND = "failover"
 SEEDS = 3
 WITNESS_SEEDS = 2
 """For each seed, so many further simulations look for an excess that a bound allows."""
 SIMULATED_MAX_S = 3600.0
-"""A longer story has only its bounds."""
-NAMED_MAX = 3
+"""A longer schedule has only its bounds."""
+SLOW_MOVE_S = 60
+"""The slowest usual virtual address is that of Talos (talos#11786)."""
 AGREEMENT_S = 2.0
 Outages = dict[str, list[Period]]
-"""What one simulation has observed of each measure."""
+"""What one simulation has observed of each outage."""
 
 
 class _Objection(NamedTuple):
@@ -59,17 +70,17 @@ class _Objection(NamedTuple):
 
     property: str
     gap: GapKind | None
-    measures: list[str]
+    outages: list[str]
     cause: str
     fix: str | None = None
 
     def make_account(self) -> Account:
         if self.gap:
             return Account(gaps=[Gap(self.gap, self.cause, (self.property,))])
-        return Account(findings=[Finding(self.property, self.cause, objects=tuple(self.measures))])
+        return Account(findings=[Finding(self.property, self.cause, objects=tuple(self.outages))])
 
     def describe(self) -> Excess:
-        return Excess(self.property, decide(self.make_account()).verdict, self.measures, self.cause, self.fix)
+        return Excess(self.property, decide(self.make_account()).verdict, self.outages, self.cause, self.fix)
 
 
 def check_failover(
@@ -79,9 +90,9 @@ def check_failover(
     subject = " ".join(paths)
     results: list[Result] = []
     try:
-        question = read_question(paths, limits, release)
-        checker = Checker(question, seeds, limits)
-        failures = question.list_failures(faults)
+        spec = read_spec(paths, limits, release)
+        checker = Checker(spec, seeds, limits)
+        failures = spec.list_failures(faults)
         for failure in failures:
             show_progress(f"failure {len(results) + 1} of {len(failures)}, {failure.name}")
             limits.check()
@@ -89,7 +100,7 @@ def check_failover(
     except LimitReached as limit:
         gap = Gap(GapKind.LIMIT, f"{limit} after {format_count(len(results), 'failure')}")
         return [*results, report_gap(subject, KIND, gap)]
-    for kind in question.kinds:
+    for kind in spec.kinds:
         if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
             gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{kind.name}`")
             results.append(report_gap(subject, KIND, gap))
@@ -97,122 +108,143 @@ def check_failover(
 
 
 class Checker:
-    """Checks the failures of one question. Equal simulations run once."""
+    """Checks the failures of one spec. Equal simulations run once."""
 
-    def __init__(self, question: Question, seeds: int, limits: Limits) -> None:
-        self._question = question
+    def __init__(self, spec: ClusterSpec, seeds: int, limits: Limits) -> None:
+        self._spec = spec
+        self._slowest = _slow_down_addresses(spec)
         self._seeds = seeds
         self._limits = limits
-        self._observations: dict[tuple[Story, Goal, int, bool], Observation] = {}
+        self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
 
     def check(self, subject: str, failure: Failure) -> Result:
         """Return one row of the table. Raises LimitReached."""
         started = time.perf_counter()
-        question = self._question
-        measures = bound_failure(question, failure)
+        spec = self._spec
+        outages = bound_failure(spec, failure)
         # Pairs are many, and their typical time depends on the gap between them anyway.
         seeds = self._seeds if len(failure.parts) == 1 else min(1, self._seeds)
         runs: list[Outages] = []
         # Once more than half of the runs agree, the others cannot move the median away from them.
         while len(runs) < seeds and not (2 * len(runs) > seeds and _agree(runs)):
-            runs.append(self.observe(failure, failure.story, len(runs)))
-        objections = [*self._check_limits(failure, [*measures.values()], runs), *self._check_invariants(failure, measures)]
+            runs.append(self.observe(failure, failure.schedule, len(runs)))
+        objections = [*self._check_limits(failure, [*outages.values()], runs), *self._check_invariants(failure, outages)]
+        account = Account(checked=[*spec.limits, *[invariant.name for invariant in spec.invariants]])
+        if spec.unmodelled:
+            account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(spec.unmodelled)}")))
+        account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
         objections.sort(key=lambda objection: objection.gap is not None)
-        account = Account(checked=[*question.limits, *[invariant.name for invariant in question.invariants]])
-        if question.unmodelled:
-            account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(question.unmodelled)}")))
         for objection in objections:
-            account.extend(objection.make_account())
+            if failure.name in spec.accepted:
+                account.findings.append(
+                    accept(Finding(objection.property, objection.cause), failure.name, spec.accepted[failure.name])
+                )
+            else:
+                account.extend(objection.make_account())
         decision = decide(account)
-        objects = question.workloads.problem.objects if question.workloads else ()
-        read_chance = _find_read_chance(question.plane, failure.story, measures.values())
+        objects = spec.workloads.problem.objects if spec.workloads else ()
+        read_chance = _find_read_chance(spec.plane, failure.schedule, outages.values())
         details = FailoverDetails(
             failure=failure.name,
-            release=question.plane.version.label,
-            times={name: _summarize(question, measure, runs, read_chance) for name, measure in measures.items()},
+            release=spec.plane.version.label,
+            times={name: _summarize(spec, outage, runs, read_chance) for name, outage in outages.items()},
             excesses=[objection.describe() for objection in objections],
-            notes=[*list_notes(question, failure, measures)],
-            hazards=[*list_hazards(question.plane, objects, failure.story)],
-            assumptions_made=[*list_assumptions(question)],
-            not_modelled=[*question.unmodelled, *question.omitted],
+            notes=[*list_notes(spec, failure, outages)],
+            hazards=[*list_hazards(spec.plane, objects, failure.schedule)],
+            assumptions_made=[*list_assumptions(spec)],
+            not_modelled=[*spec.unmodelled, *spec.omitted],
+            operators=spec.plane.operators,
+            degraded=[*list_defects(spec.plane)],
+            accepted=spec.accepted.get(failure.name) if objections else None,
         )
-        message = f"{failure.name}: {_describe_decision(decision)}"
+        message = _describe_decision(decision, details)
         return decision.make_result(subject, KIND, details, message=message, seconds=time.perf_counter() - started)
 
-    def observe(self, failure: Failure, story: Story, seed: int, *, is_unlucky: bool = False) -> Outages:
-        """Return the outages of a simulation, for each measure that recovers."""
+    def observe(self, failure: Failure, schedule: Schedule, seed: int, *, is_unlucky: bool = False) -> Outages:
+        """Return the outages of a simulation, for each outage that recovers."""
         # The rest of the cluster cannot tell a machine that stays isolated from a dead one.
-        story = tuple(
-            fault._replace(manner=Manner.SILENT) if fault.manner.drops_packets and fault.end == inf else fault for fault in story
+        schedule = tuple(
+            fault._replace(manner=Manner.SILENT) if fault.manner.drops_packets and fault.end == inf else fault
+            for fault in schedule
         )
-        measures = [*bound_story(self._question, failure, story).values()]
-        goal = choose_goal(measures)._replace(
+        outages = [*bound_schedule(self._spec, failure, schedule).values()]
+        goal = choose_goal(outages)._replace(
             is_unlucky=is_unlucky,
-            blinded=list_blinded(self._question.plane, measures),
+            bimodal=list_bimodal(self._spec.plane, outages),
             is_renewal_read=seed % 2 == 1 and not is_unlucky,
         )
-        outages: Outages = {measure.name: [] for measure in measures if not measure.periods}
-        times = [time for fault in story for time in (fault.start, fault.end) if time < inf]
-        times += [measure.worst.end for measure in measures if measure.name in goal.measures]
-        times.append(self._question.plane.timers.controllers.node_monitor_grace_period if goal.faults else 0.0)
-        if not (goal.measures or goal.faults) or max(times) > SIMULATED_MAX_S:
-            return outages
-        plane = self._question.plane
-        for measure in measures:
-            if 0 < measure.worst.length < inf:
-                own = plane if measure.name == API_WRITES else plane.for_nodes
-                key = story, goal, seed, own is plane
-                if key not in self._observations:
-                    self._observations[key] = simulate(own, story, goal, seed, self._limits)
-                outages[measure.name] = observe(self._question, measure, self._observations[key], is_unlucky=is_unlucky)
-        return outages
+        run: Outages = {outage.name: [] for outage in outages if not outage.periods}
+        times = [time for fault in schedule for time in (fault.start, fault.end) if time < inf]
+        times += [outage.worst.end for outage in outages if outage.name in goal.names]
+        if goal.faults:
+            times += [timers.controllers.node_monitor_grace_period for timers in self._spec.plane.eviction_timers]
+        if not (goal.names or goal.faults) or max(times) > SIMULATED_MAX_S:
+            return run
+        key = schedule, goal, seed
+        if key not in self._observations:
+            self._observations[key] = simulate(self._spec.plane, schedule, goal, seed, self._limits)
+        for outage in outages:
+            if 0 < outage.worst.length < inf:
+                run[outage.name] = observe(self._spec, outage, self._observations[key], is_unlucky=is_unlucky)
+        return run
 
-    def _check_limits(self, failure: Failure, measures: Sequence[Measure], runs: Sequence[Outages]) -> Iterator[_Objection]:
-        question = self._question
-        for name, limit in question.limits.items():
-            own = [measure for measure in measures if measure.limit == name]
-            causes: dict[tuple[bool, str], list[Measure]] = {}
-            for measure in own:
-                observed = max((find_longest(run.get(measure.name, ())).length for run in runs), default=0.0)
-                if exceeds(measure.worst.length, limit):
-                    causes.setdefault((measure.worst.end == inf, measure.worst.cause), []).append(measure)
-                elif measure.doubt:
-                    yield _Objection(name, GapKind.UNSETTLED, [measure.name], f"{measure.name} has no bound: {measure.doubt}")
-                elif limit < inf and (doubt := doubt_times(question, measure)):
-                    yield _Objection(name, GapKind.UNSETTLED, [measure.name], f"{measure.name} may take longer: {doubt}")
-                elif observed > measure.worst.length:
-                    cause = f"a simulation has exceeded the bound of {measure.name}; please report that"
-                    yield _Objection(name, GapKind.UNSETTLED, [measure.name], cause)
+    def _check_limits(self, failure: Failure, outages: Sequence[OutageBound], runs: Sequence[Outages]) -> Iterator[_Objection]:
+        spec = self._spec
+        slowest = bound_failure(self._slowest, failure) if self._slowest else {}
+        for name, limit in spec.limits.items():
+            own = [outage for outage in outages if outage.limit == name]
+            causes: dict[tuple[bool, str], list[OutageBound]] = {}
+            for outage in own:
+                observed = max((find_longest(run.get(outage.name, ())).length for run in runs), default=0.0)
+                if exceeds(outage.worst.length, limit):
+                    causes.setdefault((outage.worst.end == inf, outage.worst.cause), []).append(outage)
+                elif outage.doubt:
+                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], f"{outage.name} has no bound: {outage.doubt}")
+                elif limit < inf and (doubt := doubt_times(spec, outage)):
+                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], f"{outage.name} may take longer: {doubt}")
+                elif slowest and slowest[outage.name].worst.length > limit:
+                    cause = (
+                        f"{outage.name} may take longer: an address moves within 4 s with keepalived, but needs a minute with "
+                        "Talos (give the `vip` its timers, or write `lease` for kube-vip or `etcd-session` for Talos)"
+                    )
+                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
+                elif observed > outage.worst.length and not outage.delay:
+                    cause = f"a simulation has exceeded the bound of {outage.name}; please report that"
+                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
             for group in causes.values():
                 yield self._explain(failure, group, runs)
-            if name == PODS_REPLACED and question.omitted:
-                yield _Objection(name, GapKind.UNREAD, [], shortened(f"not timed: {'; '.join(question.omitted)}"))
+            if name == PODS_REPLACED and spec.omitted:
+                yield _Objection(name, GapKind.UNREAD, [], shortened(f"not timed: {'; '.join(spec.omitted)}"))
             elif not own:
                 yield _Objection(name, GapKind.UNREAD, [], "no workload has pods to replace: name some in `workloads`")
 
-    def _explain(self, failure: Failure, group: Sequence[Measure], runs: Sequence[Outages]) -> _Objection:
+    def _explain(self, failure: Failure, group: Sequence[OutageBound], runs: Sequence[Outages]) -> _Objection:
         """Confirm and explain the excess of some bounds that have the same cause."""
-        question = self._question
-        longest = max(group, key=lambda measure: measure.worst.length)
-        limit = question.limits[longest.limit]
-        names = [measure.name for measure in group]
+        spec = self._spec
+        longest = max(group, key=lambda outage: outage.worst.length)
+        limit = spec.limits[longest.limit]
+        names = [outage.name for outage in group]
         if longest.worst.end == inf:
             # No flag brings a majority back.
-            is_certain = not question.unmodelled or Bounds(question.plane, longest.story).loses_majority
+            is_certain = not spec.unmodelled or Bounds(spec.plane, longest.schedule).loses_majority
             extent = "permanently"
         else:
-            observed = self._find_witness(failure, longest.story, names, runs, limit)
-            is_certain = observed > limit and not question.unmodelled
+            observed = self._find_witness(failure, longest.schedule, names, runs, limit)
+            is_certain = observed > limit and not spec.unmodelled
             extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}"
             extent += f", unluckiest simulation: {format_seconds(observed)})" if observed else ")"
         cause = f"{_describe_lack(longest.limit, names)} {extent}: {longest.worst.cause}"
-        fix = None if question.unmodelled and not is_certain else find_fix(question, failure, group, self._limits)
+        fix = None
+        if failure.name not in spec.accepted and (is_certain or not spec.unmodelled):
+            fix = find_fix(spec, failure, group, self._limits)
         return _Objection(longest.limit, None if is_certain else GapKind.UNSETTLED, names, cause, fix)
 
-    def _find_witness(self, failure: Failure, story: Story, names: Sequence[str], runs: Sequence[Outages], limit: float) -> float:
+    def _find_witness(
+        self, failure: Failure, schedule: Schedule, names: Sequence[str], runs: Sequence[Outages], limit: float
+    ) -> float:
         """Return the longest simulated outage. Until that exceeds the limit, try unlucky runs of the worst variant."""
         further = (
-            self.observe(failure, story, seed, is_unlucky=True)
+            self.observe(failure, schedule, seed, is_unlucky=True)
             for seed in range(len(runs), len(runs) + WITNESS_SEEDS * self._seeds)
         )
         longest = 0.0
@@ -222,25 +254,25 @@ class Checker:
                 break
         return longest
 
-    def _check_invariants(self, failure: Failure, measures: dict[str, Measure]) -> Iterator[_Objection]:
+    def _check_invariants(self, failure: Failure, outages: dict[str, OutageBound]) -> Iterator[_Objection]:
         """Search the states that follow the loss of nodes and of leaders. Without a loss, controllers have nothing to do."""
-        question = self._question
-        if not question.invariants or not question.workloads:
+        spec = self._spec
+        if not spec.invariants or not spec.workloads:
             return
-        dead = [fault for fault in failure.story if fault.end == inf and fault.component in (None, KUBELET)]
-        loss = find_loss(question, failure, dead)
-        changes = [measure for measure in measures.values() if measure.profile and measure.periods]
-        is_stopped = any(measures[name].worst.end == inf for name in (API_WRITES, *ELECTED))
-        if loss.event and changes and any(measures[name].periods for name in ELECTED):
+        dead = [fault for fault in failure.schedule if fault.end == inf and fault.component in (None, KUBELET)]
+        loss = find_loss(spec, failure, dead)
+        changes = [outage for outage in outages.values() if outage.limit == PODS_REPLACED and outage.periods]
+        is_stopped = any(outages[name].worst.end == inf for name in (API_WRITES, *ELECTED))
+        if loss.event and changes and any(outages[name].periods for name in ELECTED):
             loss = loss._replace(event=f"{loss.event}+failover")
-        outcome = question.workloads.check_invariants(loss if loss.event else Loss("install"))
+        outcome = spec.workloads.check_invariants(loss if loss.event else Loss("install"))
         # The search knows nodes that die for good and lose their pods, and nothing else.
-        shortages = [shortage for measure in changes for shortage in measure.shortages]
-        is_covered = not is_stopped and all(measure.shortages for measure in changes)
+        shortages = [shortage for outage in changes for shortage in outage.shortages]
+        is_covered = not is_stopped and all(outage.shortages for outage in changes)
         is_covered &= all(shortage.fault in dead and shortage.evicted < inf for shortage in shortages if shortage.may_be_evicted)
-        is_covered &= not (shortages and question.plane.fencing is not None) and not question.omitted
+        is_covered &= not (shortages and spec.plane.fencing is not None) and not spec.omitted
         returns = any(shortage.fault not in dead for shortage in shortages)
-        for invariant in question.invariants:
+        for invariant in spec.invariants:
             verdict = outcome.properties.get(invariant.name)
             if not is_covered or (returns and not invariant.is_eventual and invariant.may_read("status")):
                 cause = f"the search for {invariant.name} does not cover nodes that return, fencing, or stopped evictions"
@@ -253,13 +285,27 @@ class Checker:
                 yield _Objection(invariant.name, GapKind.LIMIT, [], cause)
 
 
-def _describe_decision(decision: Decision) -> str:
-    """Return the main reason. The others are below the table."""
+def _describe_decision(decision: Decision, details: FailoverDetails) -> str:
+    """Return the main reason, after what is wrong already. The others are below the table."""
+    reason = "all recovers within the limits"
     if decision.violations:
-        return decision.violations[0].message
-    if decision.gaps:
-        return decision.gaps[0].reason
-    return "all recovers within the limits"
+        reason = decision.violations[0].message
+    elif decision.gaps:
+        reason = decision.gaps[0].reason
+    elif details.excesses:
+        reason = f"accepted: {details.excesses[0].cause}"
+    defects = f"already degraded: {details.degraded[0]}; " if details.degraded else ""
+    return f"{defects}{details.failure}: {reason}"
+
+
+def _slow_down_addresses(spec: ClusterSpec) -> ClusterSpec | None:
+    """Return the cluster in which each virtual address without timers is as slow as any in common use, if it has one."""
+    plane = spec.plane
+    for endpoint in (plane.endpoint, plane.node_endpoint):
+        if not endpoint.is_timed:
+            balancing = endpoint.balancing._replace(check_every_s=1.0, check_failures=SLOW_MOVE_S)
+            plane = plane.swap_endpoint(endpoint, replace(endpoint, balancing=balancing))
+    return None if plane is spec.plane else replace(spec, plane=plane)
 
 
 def _agree(runs: Sequence[Outages]) -> bool:
@@ -270,27 +316,32 @@ def _agree(runs: Sequence[Outages]) -> bool:
 def _describe_lack(limit: str, names: Sequence[str]) -> str:
     if limit == API_WRITES:
         return "no API writes"
-    if len(names) > NAMED_MAX:
-        names = [*names[:NAMED_MAX], format_count(len(names) - NAMED_MAX, "other")]
-    return f"{'missing pods' if limit == PODS_REPLACED else 'no leader'} of {join_with_and(names)}"
+    if limit == SERVICE_WRITES:
+        return "no API writes through the Service `kubernetes`"
+    return f"{'missing pods' if limit == PODS_REPLACED else 'no leader'} of {name_some(names)}"
 
 
-def _find_read_chance(plane: Plane, story: Story, measures: Iterable[Measure]) -> float | None:
+def _find_read_chance(plane: Plane, schedule: Schedule, outages: Iterable[OutageBound]) -> float | None:
     """Return the chance of the shorter takeover, if there are two."""
-    blinded = list_blinded(plane, measures)
-    if not blinded:
+    bimodal = list_bimodal(plane, outages)
+    if not bimodal:
         return None
-    hosts = plane.list_hosts(blinded[0])
-    survivors = [host for host in hosts if not any(fault.hits(host, blinded[0]) for fault in story)]
+    hosts = [process.host for process in plane.list_running(bimodal[0])]
+    survivors = [host for host in hosts if not any(fault.hits(host, bimodal[0]) for fault in schedule)]
     return compute_read_chance(min(len(survivors), len(hosts) - 1))
 
 
-def _summarize(question: Question, measure: Measure, runs: Sequence[Outages], read_chance: float | None) -> OutageTimes:
-    """Return the bound of a measure, its typical time, and the run that is nearest to that."""
-    worst = measure.worst
-    doubt = measure.doubt or doubt_times(question, measure) or ""
-    times = OutageTimes(None, _round_up(worst.length), worst.cause, [*map(_convert, measure.periods)], doubt=doubt)
-    own = [run[measure.name] for run in runs if measure.name in run]
+def _summarize(spec: ClusterSpec, outage: OutageBound, runs: Sequence[Outages], read_chance: float | None) -> OutageTimes:
+    """Return the bound of an outage, its typical time, and the run that is nearest to that."""
+    worst = outage.worst
+    doubt = outage.doubt or doubt_times(spec, outage) or ""
+    times = OutageTimes(None, _round_up(worst.length), worst.cause, [*map(_convert, outage.periods)], doubt=doubt)
+    if outage.limit == PODS_REPLACED and outage.profile:
+        is_known = (
+            bool(outage.shortages) and outage.profile.is_placed and sum(own.pods for own in outage.shortages) >= outage.missing
+        )
+        times.pods = MissingPods(outage.missing, outage.profile.replicas, is_known or outage.profile.replicas == 1)
+    own = [run[outage.name] for run in runs if outage.name in run]
     if worst.end < inf and own:
         lengths = [find_longest(periods).length for periods in own]
         typical = median(lengths)

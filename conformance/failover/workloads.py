@@ -1,6 +1,6 @@
 """The user's workloads: what decides how soon their pods are replaced, and whether a replacement finds a node at all.
 
-The second question has no clock. It goes to the exhaustive search of `kubeproof manifests`, and so do the user's invariants.
+Placement does not depend on timers, so the exhaustive search of `kubeproof manifests` decides it, and the user's invariants.
 """
 
 from __future__ import annotations
@@ -34,6 +34,8 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.impl.controllers.node_taints import UNREACHABLE
+from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
+from kubeproof.impl.scheduler.plugins.spread_constraints import constraints_of
 
 EVICTING = {"key": UNREACHABLE, "effect": "NoExecute"}
 OUT_OF_SERVICE = {"key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute"}
@@ -51,16 +53,23 @@ class Profile(NamedTuple):
     """The most pods that it may have on each node: those of a dump, or else all on any node that they can run on."""
     toleration_s: float | None
     """For how long its pods tolerate an unreachable node. None is the default of the API server."""
-    tolerates_fencing: bool
-    waits_for_kubelet: bool
+    tolerates_fencing: bool = False
+    waits_for_kubelet: bool = False
     """Whether a replacement needs the end of the old pod, which only its kubelet can confirm."""
-    grace_s: float
-    probe_s: float
+    grace_s: float = 30.0
+    probe_s: float = 0.0
     """What the probes add to the start of a pod."""
-    is_ordered: bool
-    has_attached_volume: bool
-    doubt: str
+    is_ordered: bool = False
+    has_attached_volume: bool = False
+    doubt: str = ""
     """Why the time has no bound, if so."""
+    crowding: Mapping[str, int] = {}
+    """For a topology key, the most pods that its rules allow in one domain."""
+
+    @property
+    def is_placed(self) -> bool:
+        """Whether the nodes of its pods are known."""
+        return sum(self.nodes.values()) <= self.replicas
 
 
 class Loss(NamedTuple):
@@ -210,9 +219,11 @@ def _build_profile(cluster: Cluster, workload: Workload) -> Profile:
     spec = template["spec"]
     replicas = max(workload.count_replicas(()), len(workload.pods))
     nodes: Mapping[str, int] = Counter(filter(None, map(fields.node_of, workload.pods)))
+    crowding = {}
     if not nodes and replicas:
         admitted = {"spec": inventory.samples[workload][0].spec}
         nodes = {fields.name(node): replicas for node in inventory.nodes if _can_run(admitted, node)}
+        crowding = _bound_crowding(cluster, workload, replicas, nodes)
     is_attached = any(inventory.storage.claims[number].is_attached for number in list_claims(inventory, workload))
     needs_end = is_attached or value["spec"].get("podReplacementPolicy") == "Failed"
     return Profile(
@@ -228,7 +239,21 @@ def _build_profile(cluster: Cluster, workload: Workload) -> Profile:
         is_ordered=value["spec"].get("podManagementPolicy") == "OrderedReady",
         has_attached_volume=is_attached,
         doubt=next(_list_doubts(cluster, workload, spec), ""),
+        crowding=crowding,
     )
+
+
+def _bound_crowding(cluster: Cluster, workload: Workload, replicas: int, nodes: Collection[str]) -> dict[str, int]:
+    """Return the most pods that the required rules of a workload let the scheduler put into one domain of each key."""
+    pod = cluster.inventory.samples[workload][0]
+    samples = [pods[0] for pods in cluster.inventory.samples.values() if pods[0].namespace == pod.namespace]
+    most = {}
+    for constraint in constraints_of(pod, "DoNotSchedule"):
+        domains = {fields.labels(node).get(constraint.key) for node in cluster.inventory.nodes if fields.name(node) in nodes}
+        domains.discard(None)
+        if domains and [other for other in samples if constraint.selector.matches(other.labels)] == [pod]:
+            most[constraint.key] = (replicas + (len(domains) - 1) * constraint.max_skew) // len(domains)
+    return most | {term.key: 1 for term in affinity_of(pod).required_anti if term.selects(pod)}
 
 
 def _can_run(pod: Json, node: Json) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.report.outages import HEADS, find_excess, format_cell
+from kubeproof.conformance.report.outages import find_excess, format_cell, name_column
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -45,7 +45,7 @@ def draw_lengths(row: FailoverDetails) -> list[Lane]:
             bars.append(Bar("possible", 0, times.worst))
         if times.typical:
             bars.append(Bar("simulated", 0, times.typical))
-        lanes.append(Lane(_name_lane(name), bars, format_cell(row, [name]), find_excess(row, name)))
+        lanes.append(Lane(name_column(row, name), bars, format_cell(row, [name]), find_excess(row, name)))
     return lanes
 
 
@@ -61,7 +61,7 @@ def draw_timeline(row: FailoverDetails) -> list[Lane]:
         lengths = [outage.end - outage.start for outage in times.simulated if outage.end is not None]
         if len(lengths) == len(times.simulated):
             text += f", {sum(lengths):.0f} s in all"
-        lanes.append(Lane(_name_lane(name), [Bar("gap", outage.start, outage.end) for outage in times.simulated], text))
+        lanes.append(Lane(name_column(row, name), [Bar("gap", outage.start, outage.end) for outage in times.simulated], text))
     return lanes
 
 
@@ -70,7 +70,3 @@ def choose_ticks(lanes: list[Lane]) -> range:
     last = max((bar.end or bar.start for lane in lanes for bar in lane.bars), default=0.0)
     step = 5 * ceil((last + 1) / (5 * TICKS))
     return range(0, TICKS * step, step)
-
-
-def _name_lane(measure: str) -> str:
-    return HEADS.get(measure, f"all pods of {measure}")

@@ -15,11 +15,17 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
-HEADS = {"api-writes": "API writes", "kube-controller-manager": "controller manager", "kube-scheduler": "scheduler"}
+HEADS = {
+    "api-writes": "API writes",
+    "service-writes": "writes of pods",
+    "kube-controller-manager": "controller manager",
+    "kube-scheduler": "scheduler",
+}
 MARKS = {Verdict.VIOLATED: " !", Verdict.UNKNOWN: " ?"}
+ACCEPTED_MARK = " *"
 LEGEND = (
     "Longest single outage in seconds: typical (at most). -: none, !: over its limit, ?: undecided. "
-    "A workload's time lasts until all its pods are back; its other pods may serve meanwhile."
+    "Timed until a client with an open connection can write again, a component has a leader, and a workload has all its pods."
 )
 OUTCOMES = {Verdict.HOLDS: "limits kept", Verdict.VIOLATED: "limits exceeded", Verdict.UNKNOWN: "limits undecided"}
 NAMED_MAX = 3
@@ -40,7 +46,8 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
     unchecked = dict.fromkeys(
         gap.reason for result in results if list_rows([result]) for gap in result.gaps if gap.kind is GapKind.UNCHECKED
     )
-    body = [*tabulate(tabulate_outages(rows), heads=1), LEGEND, *unchecked, *explain_outages(rows)]
+    defects = [f"already degraded: {text}" for text in rows[0].degraded]
+    body = [*defects, *tabulate(tabulate_outages(rows), heads=1), LEGEND, *unchecked, *explain_outages(rows)]
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
@@ -51,7 +58,15 @@ def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
         account.extend(account_for(result, result.subject))
     verdict = decide(account).verdict
     names = dict.fromkeys(name for row in list_rows(results) for name, own in (row.properties or {}).items() if own is verdict)
-    return verdict, f"{OUTCOMES[verdict]}: {', '.join(names)}" if names else ""
+    rows = list_rows(results)
+    parts = []
+    if rows and rows[0].degraded:
+        parts.append("already degraded")
+    if names:
+        parts.append(f"{OUTCOMES[verdict]}: {', '.join(names)}")
+    if accepted := [row.failure for row in rows if row.accepted is not None]:
+        parts.append(f"accepted: {_name_some(accepted, NAMED_MAX)}")
+    return verdict, "; ".join(parts)
 
 
 def format_failure(result: Result) -> list[str]:
@@ -71,30 +86,54 @@ def tabulate_outages(rows: Sequence[FailoverDetails]) -> list[list[str]]:
 
 
 def choose_columns(rows: Sequence[FailoverDetails]) -> dict[str, list[str]]:
-    """Return the measures under each head. Of many workloads, those that fare alike share a column."""
-    workloads = [name for name in rows[0].times if name not in HEADS]
+    """Return the keys of `times` under each head. Of many workloads, those that fare alike share a column."""
+    others = [name for name in rows[0].times if name in HEADS or name in rows[0].operators]
+    workloads = [name for name in rows[0].times if name not in others]
     groups: dict[object, list[str]] = {}
     for name in workloads:
-        fate = tuple((row.times[name].worst is None, _mark(row, name)) for row in rows)
+        fate = tuple((row.times[name].worst is None, _mark(row, name), _may_be_down(row.times[name])) for row in rows)
         groups.setdefault(fate if len(workloads) > WORKLOAD_COLUMNS_MAX else name, []).append(name)
-    columns = {head: [name] for name, head in HEADS.items()}
+    columns = {name_column(rows[0], name): [name] for name in others}
     return columns | {f"all pods of {_name_some(names, 1)}": names for names in groups.values()}
 
 
+def name_column(row: FailoverDetails, name: str) -> str:
+    """Return the head for a key of `times`."""
+    if name in row.operators:
+        return f"leader of {name}"
+    return HEADS.get(name, f"all pods of {name}")
+
+
+def _may_be_down(times: OutageTimes) -> bool:
+    return times.pods is not None and 0 < times.pods.replicas == times.pods.most
+
+
+def _format_pods(times: OutageTimes) -> str:
+    """Return how much of a workload is missing."""
+    pods = times.pods
+    if pods is None or not pods.most:
+        return ""
+    if _may_be_down(times):
+        return " down" if pods.certain else " may be down"
+    return f" lacks {pods.most} of {pods.replicas}"
+
+
 def find_excess(row: FailoverDetails, name: str) -> Verdict | None:
-    """Return the verdict of a measure that does not keep its limit."""
+    """Return the verdict of an outage that does not keep its limit."""
     return next((excess.verdict for excess in row.excesses if name in excess.measures), None)
 
 
 def _mark(row: FailoverDetails, name: str) -> str:
     verdict = find_excess(row, name)
+    if verdict and row.accepted is not None:
+        return ACCEPTED_MARK
     return MARKS[verdict] if verdict else ""
 
 
 def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
-    """Return the longest time of some measures, with its mark."""
+    """Return the longest time of some outages, with its mark."""
     name = max(names, key=lambda name: row.times[name].worst or 0)
-    return format_times(row.times[name]) + _mark(row, name)
+    return format_times(row.times[name]) + _mark(row, name) + _format_pods(row.times[name])
 
 
 def format_times(times: OutageTimes) -> str:
@@ -147,6 +186,10 @@ def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[Fail
 
 
 def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
+    if row.accepted is not None:
+        yield f"accepted (*): {row.accepted or 'no reason given'}"
+        yield from (f"  {excess.cause}" for excess in row.excesses)
+        return
     fixes: dict[str | None, list[str]] = {}
     for excess in row.excesses:
         is_unfixed = excess.verdict is Verdict.VIOLATED and excess.measures

@@ -32,21 +32,30 @@ class Endpoint(NamedTuple):
     """Whether a check fails if the server does not run. Otherwise it only notices a dead machine."""
     notices_shutdown: bool = True
     """Whether a check fails while the server shuts down, as only /readyz does."""
+    has_check: bool = True
+    """Whether it checks at all. Otherwise each server keeps its share of the new connections."""
 
 
 class Balancer(Process):
     """Gives new connections to the healthy servers in turn. Messages then go directly from client to server."""
 
     def __init__(
-        self, machine: Machine, connections: Connections, servers: Sequence[ApiServerProcess], endpoint: Endpoint
+        self,
+        machine: Machine,
+        connections: Connections,
+        servers: Sequence[ApiServerProcess],
+        endpoint: Endpoint,
+        name: str = "balancer",
     ) -> None:
-        super().__init__("balancer", machine, connections)
+        super().__init__(name, machine, connections)
         self._servers = servers
         self._endpoint = endpoint
         self._failures = {server.name: 0 for server in servers}
         self._successes = dict(self._failures)
         self.is_pinned = False
         """Whether all new connections go to the first healthy server, as with a virtual address."""
+        self.is_down = False
+        """Whether it refuses all connections."""
         self.stopping: set[str] = set()
         """The servers that fail their checks because they shut down (--shutdown-delay-duration), or their machines do."""
         self._stream = machine.world.stream(self.name)
@@ -56,6 +65,8 @@ class Balancer(Process):
 
     def begin(self) -> None:
         """Start the checks, at a random phase."""
+        if not self._endpoint.has_check:
+            return
         for server in self._servers:
             self.after(self._endpoint.check_every_s * self._stream.between(1, 100) / 100, self._check, server)
 
@@ -66,7 +77,7 @@ class Balancer(Process):
     def connect(self, client: str) -> str | None:
         """Choose the server for a new connection, or refuse it."""
         healthy = self.list_healthy()
-        if not healthy:
+        if not healthy or self.is_down:
             return None
         self._turn += 1
         self._clients[client] = healthy[0 if self.is_pinned else self._turn % len(healthy)]
@@ -85,26 +96,47 @@ class Balancer(Process):
     def _is_ready(self, server: ApiServerProcess) -> bool:
         return not self._endpoint.checks_readiness or has_etcd(server)
 
-    def _conclude(self, server: ApiServerProcess) -> None:
-        is_listening = server.api or not self._endpoint.checks_port
+    def passes_check(self, server: ApiServerProcess) -> bool:
+        """Whether a check of a server would succeed now."""
+        is_listening = server.api is not None or not self._endpoint.checks_port
         responds = is_listening and not self.connections.is_silent(self.name, server.name)
-        if responds and self._is_ready(server) and server.name not in self.stopping:
+        return responds and self._is_ready(server) and server.name not in self.stopping
+
+    def _conclude(self, server: ApiServerProcess) -> None:
+        if self.passes_check(server):
             self._successes[server.name] += 1
             if server.name in self.list_healthy() or self._successes[server.name] >= self._endpoint.check_successes:
                 self._failures[server.name] = 0
             return
         self._successes[server.name] = 0
         self._failures[server.name] += 1
-        if self._endpoint.closes_connections and self._failures[server.name] == self._endpoint.check_failures:
-            for client, name in self._clients.items():
-                if name == server.name:
-                    self.connections.reset(client, name)
+        if self._failures[server.name] == self._endpoint.check_failures:
+            self.take_out(server.name)
+
+    def take_out(self, server: str) -> None:
+        """Give a server no new connections until it passes its checks again."""
+        if not self._endpoint.has_check or server not in self._failures:
+            return
+        self._failures[server] = self._endpoint.check_failures
+        if self._endpoint.closes_connections:
+            self.close_connections(server)
+
+    def close_connections(self, server: str | None = None) -> None:
+        """Reset the connections to a server, or to all."""
+        for client, name in [*self._clients.items()]:
+            if server in (None, name):
+                self.connections.reset(client, self._clients.pop(client))
 
 
 def has_etcd(server: ApiServerProcess) -> bool:
     """Whether an API server reaches a member of etcd that has a leader and a working disk."""
     store = server.connections.processes[server.store]
     assert isinstance(store, EtcdProcess)
-    if store.member is None or server.connections.is_silent(server.name, store.name) or store.sync_ms > 1000 * READINESS_S:
+    return is_serving(store, server.name)
+
+
+def is_serving(store: EtcdProcess, client: str) -> bool:
+    """Whether a member of etcd has a leader and a working disk, and a client reaches it."""
+    if store.member is None or store.connections.is_silent(client, store.name) or store.sync_ms > 1000 * READINESS_S:
         return False
     return bool(store.member.server.leadership.leader)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from kubeproof.conformance.run.verdict import Details, Verdict
 
@@ -14,6 +14,17 @@ class Outage(Struct):
     """Its start, in seconds since that of the failure."""
     end: float | None
     """Its end; null for never."""
+
+
+class MissingPods(Struct):
+    """How much of a workload an outage takes. It is down if that is all its replicas."""
+
+    most: int
+    """The most pods that it may lack at once."""
+    replicas: int
+    """The pods that it should have."""
+    certain: bool
+    """Whether it lacks so many if it is hit; false if that depends on where the scheduler has put them."""
 
 
 class OutageTimes(Struct):
@@ -31,6 +42,8 @@ class OutageTimes(Struct):
     """The periods of the simulation that is nearest to `typical`."""
     doubt: str = ""
     """Why `worst` is no bound, if it is none."""
+    pods: MissingPods | None = None
+    """The pods that a workload lacks; null for writes and leaders."""
 
 
 class Excess(Struct):
@@ -71,7 +84,7 @@ class FailoverDetails(Details):
     release: str
     """The release of Kubernetes."""
     times: dict[str, OutageTimes]
-    """The times of `api-writes`, `kube-controller-manager`, `kube-scheduler`, and each workload."""
+    """The times of `api-writes`, `service-writes` if wanted, each elected component and operator, and each workload."""
     excesses: list[Excess]
     """What does not hold, violations first."""
     notes: list[str]
@@ -82,3 +95,9 @@ class FailoverDetails(Details):
     """What the times rest on."""
     not_modelled: list[str]
     """The settings and workloads that keep limits from holding."""
+    operators: list[str] = field(default_factory=list)
+    """The keys of `times` that are the user's own operators."""
+    degraded: list[str] = field(default_factory=list)
+    """What is wrong with the cluster before any failure."""
+    accepted: str | None = None
+    """The user's reason, which may be empty, for accepting the excesses of this failure; null if there are none or they count."""

@@ -2,7 +2,7 @@
 
 import json
 
-from kubeproof.conformance.failover.reading import read_question
+from kubeproof.conformance.failover.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
 
@@ -40,7 +40,7 @@ def write(folder, workloads=(), **keys):
 
 
 def read(folder, workloads=(), **keys):
-    return read_question([write(folder, workloads, **keys)], Limits())
+    return read_spec([write(folder, workloads, **keys)], Limits())
 
 
 def check(folder, workloads=(), seeds=0, faults=1, **keys):

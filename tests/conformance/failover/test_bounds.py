@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.failover import bounds
-from kubeproof.conformance.failover.measures import bound_failure, bound_story
+from kubeproof.conformance.failover import routing
+from kubeproof.conformance.failover.outages import bound_failure, bound_schedule
 from kubeproof.conformance.failover.periods import find_longest
 from kubeproof.conformance.failover.result import Checker
 from kubeproof.conformance.failover.simulation import Goal, simulate
@@ -49,11 +49,11 @@ def generate_cluster(random):
 
 
 def generate_story(random, plane):
-    hosts = [host for host in plane.hosts if not host.is_worker]
+    hosts = [host for host in plane.hosts if host.name not in plane.workers]
     steps = []
     for at in [0, *random.sample(range(30), random.randint(0, 2))]:
         host = random.choice(hosts)
-        process = f"{random.choice(host.components)} on {host.name}"
+        process = f"{random.choice(plane.list_components(host.name))} on {host.name}"
         target = random.choice([host.name, host.name, process, process, f"zone {host.zone}", f"leader {MANAGER}"])
         verb = random.choice(["lose", "stop", "silence", "isolate", "stall"])
         step = {"at": at, verb: random.choice(plane.list_hosts("etcd")) if verb == "stall" else target}
@@ -61,10 +61,10 @@ def generate_story(random, plane):
     return steps
 
 
-def list_excesses(question, seed):
-    [failure] = question.list_failures(1)
-    measures = bound_failure(question, failure)
-    run = Checker(question, 1, Limits()).observe(failure, failure.story, seed, is_unlucky=seed % 2 == 0)
+def list_excesses(spec, seed):
+    [failure] = spec.list_failures(1)
+    measures = bound_failure(spec, failure)
+    run = Checker(spec, 1, Limits()).observe(failure, failure.schedule, seed, is_unlucky=seed % 2 == 0)
     return [
         (name, periods, measures[name].worst)
         for name, periods in run.items()
@@ -85,29 +85,29 @@ def test_no_simulation_exceeds_its_bound(tmp_path, seed):
 
 def test_a_bound_that_forgets_dead_connections_is_found_and_does_not_hold(tmp_path, monkeypatch):
     keys = {"endpoint": KEEPING, "failures": ["silent-machine"], "require": {"api-writes": "1m"}}
-    monkeypatch.setattr(bounds, "DEAD_CONNECTION_S", 15.0)
+    monkeypatch.setattr(routing, "DEAD_CONNECTION_S", 15.0)
     assert [name for name, _, _ in list_excesses(read(tmp_path, **keys), 1)] == ["api-writes"]
     assert check(tmp_path, seeds=1, **keys)[0].verdict == "unknown"
 
 
 def test_what_is_counted_as_never_does_not_recover_in_a_simulation(tmp_path):
-    question = read(tmp_path, story=[{"lose": ["cp-1", "cp-2"]}])
-    [failure] = question.stories
-    measures = bound_failure(question, failure)
-    seen = simulate(question.plane, failure.story, Goal(tuple(measures), (), 60), 1, Limits())
+    spec = read(tmp_path, story=[{"lose": ["cp-1", "cp-2"]}])
+    [failure] = spec.scripted
+    measures = bound_failure(spec, failure)
+    seen = simulate(spec.plane, failure.schedule, Goal(tuple(measures), (), 60), 1, Limits())
     assert {(measure.worst.end, seen.outages[name][0].end) for name, measure in measures.items()} == {(inf, inf)}
 
 
 @pytest.mark.parametrize("seed", sample(range(60), [5, 9, 24]))
 def test_the_bound_of_a_pair_covers_any_delay(tmp_path, seed):
     random = Random(seed)
-    question = read(tmp_path, [make_workload(tolerations=tolerate(20))], **generate_cluster(random))
-    for pair in random.sample([failure for failure in question.list_failures(2) if len(failure.parts) == 2], 4):
-        worst = bound_failure(question, pair)
+    spec = read(tmp_path, [make_workload(tolerations=tolerate(20))], **generate_cluster(random))
+    for pair in random.sample([failure for failure in spec.list_failures(2) if len(failure.parts) == 2], 4):
+        worst = bound_failure(spec, pair)
         for _ in range(25):
             first, second = random.sample(pair.parts, 2)
             delay = random.uniform(0, random.choice([40, 150]))
-            for name, measure in bound_story(question, pair, (*first, *[fault.delay(delay) for fault in second])).items():
+            for name, measure in bound_schedule(spec, pair, (*first, *[fault.delay(delay) for fault in second])).items():
                 assert measure.worst.length <= worst[name].worst.length + 0.1, (pair.name, name, first, delay)
 
 

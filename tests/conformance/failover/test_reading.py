@@ -6,7 +6,7 @@ from math import inf
 import pytest
 
 from kubeproof.conformance.failover.description import Description
-from kubeproof.conformance.failover.reading import read_question
+from kubeproof.conformance.failover.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
@@ -59,7 +59,7 @@ def test_a_mistake_is_reported_at_its_line(tmp_path, text, problem):
     path = tmp_path / "cluster.yaml"
     path.write_text(f"zones:\r\n  a: {{control-plane: 3, workers: 1}}\r\n{text}\r\n", "utf-16")
     with pytest.raises(InvalidInput, match=problem) as error:
-        read_question([str(path)], Limits())
+        read_spec([str(path)], Limits())
     assert error.value.line == 3
 
 
@@ -78,10 +78,13 @@ def test_flags_come_from_kubeadm_and_from_static_pods(tmp_path, arguments):
     data = {"ClusterConfiguration": json.dumps(KUBEADM | {"controllerManager": {"extraArgs": arguments}})}
     stored = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "kubeadm-config"}, "data": data}
     scheduler = make_static_pod(SCHEDULER, "--leader-elect", "--leader-elect-lease-duration", "1m", "--kubeconfig=/x")
-    question = read_question(write_dump(tmp_path, stored, scheduler), Limits())
-    timers = question.plane.timers
-    assert (timers.controllers.node_monitor_grace_period, timers.elections[SCHEDULER].lease_duration) == (20, 60)
-    assert (question.plane.release, question.unmodelled, question.profiles) == ("1.35", (), ())
+    spec = read_spec(write_dump(tmp_path, stored, scheduler), Limits())
+    [timers] = spec.plane.eviction_timers
+    assert (timers.controllers.node_monitor_grace_period, spec.plane.get("m1", SCHEDULER).timers.election.lease_duration) == (
+        20,
+        60,
+    )
+    assert (spec.plane.release, spec.unmodelled, spec.profiles) == ("1.35", (), ())
 
 
 @pytest.mark.parametrize(
@@ -97,12 +100,12 @@ def test_flags_come_from_kubeadm_and_from_static_pods(tmp_path, arguments):
 def test_the_probe_of_an_api_server_is_read(tmp_path, probe, seconds):
     pod = make_static_pod("kube-apiserver")
     pod["spec"]["containers"][0]["livenessProbe"] = probe
-    assert read_question(write_dump(tmp_path, KUBEADM, pod), Limits()).plane.durations.liveness == seconds
+    assert read_spec(write_dump(tmp_path, KUBEADM, pod), Limits()).plane.get("m1", "kube-apiserver").timers.liveness == seconds
 
 
 def test_a_limit_on_the_writes_of_a_dump_needs_its_endpoint(tmp_path):
     (tmp_path / "limits.yaml").write_text("require: {api-writes: 1h}")
-    [text] = read_question([*write_dump(tmp_path, KUBEADM), str(tmp_path / "limits.yaml")], Limits()).unmodelled
+    [text] = read_spec([*write_dump(tmp_path, KUBEADM), str(tmp_path / "limits.yaml")], Limits()).unmodelled
     assert "the endpoint" in text
 
 
@@ -111,11 +114,11 @@ def test_a_limit_on_the_writes_of_a_dump_needs_its_endpoint(tmp_path):
 )
 def test_an_older_version_has_its_own_grace_period(tmp_path, release, label, seconds):
     plane = read(tmp_path, release=release).plane
-    assert (plane.version.label, plane.timers.controllers.node_monitor_grace_period) == (label, seconds)
+    assert (plane.version.label, plane.eviction_timers[0].controllers.node_monitor_grace_period) == (label, seconds)
 
 
 def test_without_an_endpoint_kubeadm_uses_the_first_node(tmp_path):
-    assert read_question(write_dump(tmp_path, KUBEADM | {"controlPlaneEndpoint": ""}), Limits()).plane.list_backends() == ["m1"]
+    assert read_spec(write_dump(tmp_path, KUBEADM | {"controlPlaneEndpoint": ""}), Limits()).plane.endpoint.backends == ("m1",)
 
 
 @pytest.mark.parametrize(
@@ -133,7 +136,7 @@ def test_without_an_endpoint_kubeadm_uses_the_first_node(tmp_path):
     ],
 )
 def test_what_a_dump_leaves_open_is_named(tmp_path, objects, doubt):
-    [text] = read_question(write_dump(tmp_path, *objects), Limits()).unmodelled
+    [text] = read_spec(write_dump(tmp_path, *objects), Limits()).unmodelled
     assert doubt in text
 
 

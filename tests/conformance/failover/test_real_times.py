@@ -10,7 +10,7 @@ from statistics import mean
 import pytest
 import yaml
 
-from kubeproof.conformance.failover.plane import ELECTED, ETCD, SERVING
+from kubeproof.conformance.failover.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.result import SEEDS, Checker
 from kubeproof.conformance.failover.simulation import compute_read_chance
 from kubeproof.conformance.run.limits import Limits
@@ -40,7 +40,7 @@ def translate_steps(story):
 
 def predict(folder, name, seeds, start_s):
     story = STORIES[name]
-    question = read(
+    spec = read(
         folder,
         [make_workload(name, own["kind"], 1, **own.get("pod", {})) for name, own in story.get("workloads", {}).items()],
         zones={zone: {"control-plane": 1, "workers": story.get("workers", "aabbcc").count(zone)} for zone in "abc"},
@@ -50,9 +50,9 @@ def predict(folder, name, seeds, start_s):
         story=[*translate_steps(story)],
     )
     # Those control-plane nodes have no kubelets.
-    hosts = tuple(host if host.is_worker else host._replace(components=(ETCD, *SERVING)) for host in question.plane.hosts)
-    question = replace(question, plane=replace(question.plane, hosts=hosts))
-    result = Checker(question, seeds, Limits()).check(name, question.stories[0])
+    processes = tuple(own for own in spec.plane.processes if own.component != KUBELET or own.host in spec.plane.workers)
+    spec = replace(spec, plane=replace(spec.plane, processes=processes))
+    result = Checker(spec, seeds, Limits()).check(name, spec.scripted[0])
     return {measure.split()[-1]: times for measure, times in result.details.times.items()}
 
 

@@ -39,8 +39,8 @@ def test_a_zone_is_fatal_if_it_has_half_of_the_members(tmp_path):
 
 
 def test_equal_machines_and_zones_are_tried_once(tmp_path):
-    question = read(tmp_path, zones=make_zones(2, 2, 1, workers=100), failures=["machine", "worker", "zone"])
-    assert [failure.name for failure in question.list_failures(1)] == ["lose cp-1", "lose worker-1", "lose zone a", "lose zone c"]
+    spec = read(tmp_path, zones=make_zones(2, 2, 1, workers=100), failures=["machine", "worker", "zone"])
+    assert [failure.name for failure in spec.list_failures(1)] == ["lose cp-1", "lose worker-1", "lose zone a", "lose zone c"]
 
 
 @pytest.mark.parametrize(("size", "verdict"), [(3, "violated"), (4, "violated"), (5, "holds")])

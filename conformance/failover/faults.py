@@ -1,4 +1,4 @@
-"""Faults with their times, and the reader of the stories that users script."""
+"""Faults with their times, and the reader of the fault schedules that users write under `stories`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from math import inf, prod
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.description import Step, read_seconds
-from kubeproof.conformance.failover.plane import ELECTED, ETCD, Plane
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
@@ -60,7 +61,7 @@ class Fault(NamedTuple):
         return self._replace(start=self.start + seconds, end=self.end + seconds)
 
 
-Story = tuple[Fault, ...]
+Schedule = tuple[Fault, ...]
 VERBS = {
     "crash": Manner.RESET,
     "restart": Manner.GRACEFUL,
@@ -75,32 +76,32 @@ RESTARTING = ("crash", "restart")
 """The verbs after which a process starts again by itself."""
 
 
-def read_story(plane: Plane, steps: Sequence[Step], keys: Keys) -> Story:
-    """Return the faults of a user's story, in the order of time. Raises InvalidKey."""
-    story = [fault for number, step in enumerate(steps) for fault in _read_step(plane, step, (*keys, number))]
-    if not story:
+def read_schedule(plane: Plane, steps: Sequence[Step], keys: Keys) -> Schedule:
+    """Return the faults of a user's schedule, in the order of time. Raises InvalidKey."""
+    schedule = [fault for number, step in enumerate(steps) for fault in _read_step(plane, step, (*keys, number))]
+    if not schedule:
         raise reject_key(keys, "expected steps, such as {at: 0s, lose: cp-1}")
-    if prod(len(_list_choices(plane, fault)) for fault in story) > VARIANTS_MAX:
+    if prod(len(_list_choices(plane, fault)) for fault in schedule) > VARIANTS_MAX:
         raise reject_key(keys, "expected fewer steps about a leader: name their machines instead")
-    return tuple(sorted(story, key=lambda fault: fault.start))
+    return tuple(sorted(schedule, key=lambda fault: fault.start))
 
 
 def list_targets(steps: Sequence[Step]) -> list[str]:
-    """Return the targets of a story as they are written."""
+    """Return the targets of a schedule as they are written."""
     return [target for step in steps for verb in VERBS for target in getattr(step, verb)]
 
 
 def find_losing_side(plane: Plane, side: Collection[str]) -> tuple[str, ...]:
     """Return the machines that are unreachable when some are cut off from all others. Users stay with the majority of etcd."""
-    members = plane.list_hosts(ETCD)
-    if has_majority(len(set(side).intersection(members)), len(members)):
+    voters = [member for member in plane.list_running(ETCD) if member.host in side]
+    if has_majority(len(voters), len(plane.list_hosts(ETCD))):
         return tuple(host.name for host in plane.machines if host.name not in side)
     return tuple(side)
 
 
-def place_leaders(plane: Plane, story: Story) -> Iterator[Story]:
-    """Yield the story for each way in which its leaders may be placed."""
-    return product(*[_list_choices(plane, fault) for fault in story])
+def place_leaders(plane: Plane, schedule: Schedule) -> Iterator[Schedule]:
+    """Yield the schedule for each way in which its leaders may be placed."""
+    return product(*[_list_choices(plane, fault) for fault in schedule])
 
 
 def _list_choices(plane: Plane, fault: Fault) -> list[Fault]:
@@ -136,12 +137,15 @@ def _read_step(plane: Plane, step: Step, keys: Keys) -> Iterator[Fault]:
 def _read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...], str | None]:
     match target.split():
         case ["leader", component]:
-            if component not in (ETCD, *ELECTED):
-                raise reject_key(keys, explain_unknown_value(component, (ETCD, *ELECTED)))
+            elected = [name for name in (ETCD, *ELECTED, *plane.operators) if plane.list_hosts(name)]
+            if component not in elected:
+                raise reject_key(keys, explain_unknown_value(component, elected))
             return (), component
+        case ["endpoint"] if ENDPOINT not in plane.by_name:
+            return tuple(plane.list_hosts(ENDPOINT)) or (ENDPOINT,), ENDPOINT
         case [component, "on", *place]:
             hosts = _find_hosts(plane, " ".join(place), keys)
-            present = dict.fromkeys(name for host in hosts for name in plane.by_name[host].components)
+            present = dict.fromkeys(name for host in hosts for name in plane.list_components(host))
             if component not in present:
                 raise reject_key(keys, explain_unknown_value(component, present))
             return hosts, component
@@ -149,8 +153,8 @@ def _read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...]
 
 
 def _find_hosts(plane: Plane, place: str, keys: Keys) -> tuple[str, ...]:
-    places = {"everything": plane.machines, "control-plane": [host for host in plane.machines if not host.is_worker]}
-    if workers := [host for host in plane.machines if host.is_worker]:
+    places = {"everything": plane.machines, "control-plane": [host for host in plane.machines if host.name not in plane.workers]}
+    if workers := [host for host in plane.machines if host.name in plane.workers]:
         places["workers"] = workers
     places |= {f"zone {zone}": hosts for zone, hosts in plane.zones.items() if zone}
     places |= {host.name: [host] for host in plane.hosts}

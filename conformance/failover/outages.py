@@ -1,0 +1,243 @@
+"""The outages that one failure causes, of writes, of each leader and of each workload: their bounds, and simulated times."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import permutations
+from math import inf
+
+from kubeproof.conformance.failover.bounds import Bounds
+from kubeproof.conformance.failover.failures import Failure
+from kubeproof.conformance.failover.faults import Fault, Schedule, place_leaders
+from kubeproof.conformance.failover.periods import Period, drop_past, find_longest, finish_work, subtract, unite
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ELECTED, KUBELET, Timers
+from kubeproof.conformance.failover.replacement import POD_COLLECTION_S, Replacements, Shortage
+from kubeproof.conformance.failover.routing import list_dead_backends
+from kubeproof.conformance.failover.servers import LATENCY_S
+from kubeproof.conformance.failover.simulation import NODE_WRITES, Goal, Observation
+from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.workloads import Loss, Profile
+from kubeproof.conformance.systems.election.failover_time import compute_takeover_time
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+
+MOMENT_S = 0.01
+APART_S = 1e9
+OVERTIME_S = 30.0
+"""A simulation may run this much longer than its bounds, so that it would reveal a wrong one."""
+
+
+@dataclass(frozen=True)
+class OutageBound:
+    """The bound on one kind of outage."""
+
+    name: str
+    limit: str
+    """The limit that applies to it."""
+    periods: Sequence[Period]
+    schedule: Schedule
+    """The variant of the failure that has these periods."""
+    doubt: str = ""
+    """Why the outage may never end, although its periods do."""
+    profile: Profile | None = None
+    shortages: Sequence[Shortage] = ()
+    delay: str = ""
+    """Why the outage may end later than its periods."""
+    missing: int = 0
+    """The most pods that a workload may lack at once."""
+
+    @property
+    def worst(self) -> Period:
+        """Its longest period."""
+        return find_longest(self.periods)
+
+
+def bound_failure(spec: ClusterSpec, failure: Failure) -> dict[str, OutageBound]:
+    """Return each outage in the variant of a failure that is worst for it."""
+    return _choose_worst(spec, failure, _list_variants(spec, failure))
+
+
+def bound_schedule(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> dict[str, OutageBound]:
+    """Return each outage of one variant, wherever its leaders are."""
+    return _choose_worst(spec, failure, place_leaders(spec.plane, schedule))
+
+
+def _choose_worst(spec: ClusterSpec, failure: Failure, schedules: Iterator[Schedule]) -> dict[str, OutageBound]:
+    worst: dict[str, OutageBound] = {}
+    for schedule in schedules:
+        for outage in _bound_variant(spec, failure, schedule):
+            known = worst.get(outage.name, outage)
+            longer = outage if outage.worst.length > known.worst.length else known
+            worst[outage.name] = replace(
+                longer,
+                doubt=known.doubt or outage.doubt,
+                delay=known.delay or outage.delay,
+                missing=max(known.missing, outage.missing),
+            )
+    return worst
+
+
+def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
+    """Yield the placements of leaders and, for a pair, the worst times of the second failure.
+
+    A later fault prolongs an outage most if it comes just before a recovery, so only the ends of periods are tried.
+    """
+    yield from place_leaders(spec.plane, failure.schedule)
+    for first, second in permutations(failure.parts, 2):
+        bounds = Bounds(spec.plane, first)
+        ends = {time for fault in first for time in (fault.start, fault.end)} | set(bounds.list_recoveries())
+        # The nodes of the second failure count for the queue of taints, however late it comes.
+        apart = (*first, *[fault.delay(APART_S) for fault in second])
+        for outage in _bound_variant(spec, failure, apart):
+            ends.update(period.end for period in outage.periods)
+            ends.update(shortage.evicted for shortage in outage.shortages)
+        # A delay after all of these ends stands for two separate outages.
+        ends.add(max(end for end in ends if end < APART_S) + OVERTIME_S)
+        for delay in sorted({end - fault.start - MOMENT_S for end in ends for fault in second}):
+            if 0 < delay < APART_S / 2:
+                yield (*first, *[fault.delay(delay) for fault in second])
+
+
+def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
+    plane = spec.plane
+    bounds = Bounds(plane, schedule)
+    for name, endpoint in ((API_WRITES, plane.endpoint), (SERVICE_WRITES, plane.service)):
+        if endpoint:
+            periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
+            yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
+    for name in ELECTED:
+        yield OutageBound(name, LEADER, bounds.without_leader[name], schedule, delay=bounds.doubt_leader(name))
+    for timers in plane.eviction_timers:
+        for name in plane.operators:
+            yield _bound_operator(bounds, timers, name)
+        if spec.workloads:
+            replacements = Replacements(bounds, timers, spec.profiles, failure.equals, spec.workloads.preemption_s)
+            for profile in spec.profiles:
+                yield _bound_workload(spec, failure, bounds, replacements, profile)
+
+
+def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
+    """Bound the time without a leader of the user's operator. Unlike a static pod, a replica on a dead node is replaced."""
+    plane = bounds.plane
+    outage = OutageBound(name, name, bounds.without_leader[name], bounds.schedule, delay=bounds.doubt_leader(name))
+    replicas = plane.list_running(name)
+    hosts = [replica.host for replica in replicas]
+    spare = {kubelet.host for kubelet in plane.list_running(KUBELET)}
+    spare.difference_update(*[fault.hosts for fault in bounds.schedule if fault.component in (None, KUBELET)])
+    if plane.workers.issuperset(hosts):
+        spare &= plane.workers
+    if not replicas or not spare:
+        return outage
+    own = replicas[0].timers
+    profile = Profile(Ref("Deployment", "", name), len(hosts), dict.fromkeys(hosts, 1), own.toleration)
+    shortages = Replacements(bounds, timers, [profile], {}, 0.0).list_shortages(profile)
+    first = min((shortage for shortage in shortages if shortage.is_replaced), key=lambda found: found.period.end, default=None)
+    if first is None:
+        return outage
+    worst = outage.worst
+    takeover_s = float(compute_takeover_time(own.election).last) + LATENCY_S
+    end = finish_work(max(worst.start, first.period.end), takeover_s, bounds.bound_writes(plane.get_endpoint(replicas[0]))).end
+    if end >= worst.end:
+        return outage
+    replaced = Period(worst.start, end, f"no replica is left until a pod is replaced: {first.period.cause}")
+    periods = [replaced if period is worst else period for period in outage.periods]
+    # The new pod has never seen the Lease, and so waits for all of it.
+    shortage = first._replace(start_s=first.start_s + float(own.election.lease_duration))
+    return replace(outage, periods=periods, profile=profile, shortages=[shortage])
+
+
+def _bound_workload(
+    spec: ClusterSpec, failure: Failure, bounds: Bounds, replacements: Replacements, profile: Profile
+) -> OutageBound:
+    assert spec.workloads
+    shortages = [*replacements.list_shortages(profile)]
+    false_losses = [*replacements.list_false_losses(profile)]
+    periods = [*[shortage.period for shortage in shortages], *false_losses]
+    doubt = replacements.doubt_nodes(profile)
+    if any(shortage.may_be_evicted for shortage in shortages):
+        doubt = doubt or profile.doubt
+    replaced = [shortage.fault for shortage in shortages if shortage.is_replaced]
+    if replaced and find_longest(periods).end < inf:
+        loss = find_loss(spec, failure, replaced)
+        placement = spec.workloads.place(profile.ref, loss, is_fenced=spec.plane.fencing is not None)
+        if placement.stuck and all(fault.end == inf for fault in replaced):
+            periods.append(Period(replaced[0].start, inf, placement.stuck))
+        doubt = doubt or placement.stuck or placement.doubt
+    name = format_object_name(profile.ref.kind, profile.ref.name, profile.ref.namespace)
+    delay = bounds.bound_route(spec.plane.node_endpoint).doubt
+    missing = profile.replicas if false_losses else replacements.count_missing(profile, shortages)
+    return OutageBound(name, PODS_REPLACED, unite(periods), bounds.schedule, doubt, profile, shortages, delay, missing)
+
+
+def find_loss(spec: ClusterSpec, failure: Failure, faults: Sequence[Fault]) -> Loss:
+    """Return the event of `kubeproof manifests` in which the nodes of some faults die."""
+    plane = spec.plane
+    dead = {host for fault in faults for host in fault.hosts}
+    events = []
+    failing: set[str] = set()
+    for zone, hosts in plane.zones.items():
+        nodes = {host.name for host in hosts if plane.get(host.name, KUBELET)}
+        if zone and len(nodes) > 1 and nodes <= dead and not nodes <= failure.equals.keys():
+            events.append("zone_loss")
+        else:
+            events += ["node_loss"] * len(nodes & dead)
+        failing.update(equal for node in nodes & dead for equal in failure.equals.get(node, (node,)))
+    return Loss("+".join(sorted(events)), frozenset(failing), len(dead & failing))
+
+
+def list_bimodal(plane: Plane, outages: Iterable[OutageBound]) -> tuple[str, ...]:
+    """Return the components whose takeover has two outcomes, one Lease apart."""
+    takeovers = [outage for outage in outages if outage.name in (*ELECTED, *plane.operators) and outage.worst.end < inf]
+    return tuple(outage.name for outage in takeovers if Bounds(plane, outage.schedule).may_miss_renewal(outage.name))
+
+
+def choose_goal(outages: Sequence[OutageBound]) -> Goal:
+    """Return what a simulation has to wait for: all that has an outage, and recovers."""
+    finite = [outage for outage in outages if 0 < outage.worst.length < inf]
+    shortages = [shortage for outage in finite for shortage in outage.shortages]
+    names = [outage.name for outage in finite if outage.profile is None]
+    if any(outage.limit == PODS_REPLACED for outage in finite):
+        names.append(NODE_WRITES)
+    ends = [period.end for outage in finite for period in outage.periods]
+    return Goal(tuple(names), tuple(dict.fromkeys(shortage.fault for shortage in shortages)), max(ends, default=0.0) + OVERTIME_S)
+
+
+def observe(spec: ClusterSpec, outage: OutageBound, seen: Observation, *, is_unlucky: bool = False) -> list[Period]:
+    """Return the periods of an outage in a simulation. Unlucky pods are on the node that its zone taints last."""
+    if outage.profile is None:
+        return seen.outages[outage.name]
+    shortages = [_observe_shortage(spec, outage.profile, own, seen, is_unlucky=is_unlucky) for own in outage.shortages]
+    if outage.limit != PODS_REPLACED:
+        return subtract(shortages, [Period(-inf, outage.worst.start)])
+    return unite([*shortages, *_observe_false_alarms(spec, outage.schedule, seen)])
+
+
+def _observe_false_alarms(spec: ClusterSpec, schedule: Schedule, seen: Observation) -> list[Period]:
+    """Return when a leader has missed the kubelets for a grace period."""
+    vacancies = Bounds(spec.plane, schedule).list_certain_vacancies(CONTROLLER_MANAGER)
+    grace_s = min(timers.controllers.node_monitor_grace_period for timers in spec.plane.eviction_timers)
+    watched = subtract(seen.outages.get(NODE_WRITES, ()), [*vacancies, *seen.outages.get(CONTROLLER_MANAGER, ())])
+    return [Period(period.start + grace_s, period.end) for period in watched if period.length > grace_s]
+
+
+def _observe_shortage(spec: ClusterSpec, profile: Profile, shortage: Shortage, seen: Observation, *, is_unlucky: bool) -> Period:
+    """Continue a simulation from the first taint, by the timers that remain."""
+    fault = shortage.fault
+    end = next((time for time in seen.heartbeats[fault] if time > fault.end), inf)
+    # The last of n pods is expected at n / (n + 1) of the queue.
+    wait_s = shortage.toleration_s + shortage.queue_s * (1 if is_unlucky else shortage.pods / (shortage.pods + 1))
+    gaps = seen.outages.get(CONTROLLER_MANAGER, [])
+    changes = [gap for gap in gaps if any(gap.start <= time <= gap.end for time in seen.takeovers)]
+    fencing = spec.plane.fencing
+    for tainted in seen.taints[fault] if shortage.is_replaced else ():
+        if not profile.waits_for_kubelet and not any(tainted < gap.start < tainted + wait_s for gap in changes):
+            end = min(end, tainted + wait_s)
+        if fencing is not None and not profile.tolerates_fencing:
+            end = min(end, max(tainted, fault.start + fencing) + POD_COLLECTION_S / 2)
+    outages = (
+        [period for name in (NODE_WRITES, *ELECTED) for period in seen.outages.get(name, ())] if shortage.is_replaced else []
+    )
+    return Period(fault.start, finish_work(end, 0.0, outages).end + shortage.start_s)
