@@ -3,7 +3,8 @@
 Each application has a Deployment, a Service and a budget. The change makes one budget block drains, so all default events and
 the search for a fix run. The figure is the processor time of kubeproof in one process; that of git and Helm is printed beside it.
 Arguments select the layouts: `plain` (one folder, and so one application with 300 workloads), `argo` (an ApplicationSet over
-plain folders) and `helm` (the same over charts).
+plain folders) and `helm` (the same over charts). In `invariant`, the change instead adds a static invariant to `argo`.
+Wanted: 5 s.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import json
 import os
 import subprocess
 import sys
+from collections import Counter
 from contextlib import chdir
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -57,10 +59,16 @@ spec:
     metadata: {name: "{{path.basename}}"}
     spec: {source: {repoURL: team/deploy, path: "{{path}}"}, destination: {namespace: shop}}
 """
+CONFIGURATION = 'manifests = "."\n'
+INVARIANT = """\
+[invariants.budgeted]
+resources = "deployments"
+expression = 'object.spec.replicas < 2 || objects("pdb").exists(b, b.spec.selector == object.spec.selector)'
+"""
 
 
 def create_pull_request(layout: str) -> None:
-    """Commit the applications in the working directory, and change the last one."""
+    """Commit the applications in the working directory, and change the last one or the configuration."""
     if layout != "plain":
         Path("all.yaml").write_text(APPLICATION_SET)
     for number in range(COUNT):
@@ -70,14 +78,18 @@ def create_pull_request(layout: str) -> None:
         file.write_text(MANIFESTS.replace("NAME", name))
         if layout == "helm":
             Path("apps", name, "Chart.yaml").write_text(f"{{apiVersion: v2, name: {name}, version: 1.0.0}}")
+    Path("kubeproof.toml").write_text(CONFIGURATION)
     for command in "init -q", "add .", "-c user.name=Test -c user.email=test@example.invalid commit -qm Deploy":
         subprocess.run(["git", *command.split()], check=True, capture_output=True)
-    file.write_text(file.read_text().replace("maxUnavailable: 1", "maxUnavailable: 0"))
+    if layout == "invariant":
+        Path("kubeproof.toml").write_text(CONFIGURATION + INVARIANT)
+    else:
+        file.write_text(file.read_text().replace("maxUnavailable: 1", "maxUnavailable: 0"))
 
 
 def main() -> None:
     """Measure each layout."""
-    for layout in sys.argv[1:] or ["plain", "argo", "helm"]:
+    for layout in sys.argv[1:] or ["plain", "argo", "helm", "invariant"]:
         with (
             TemporaryDirectory() as folder,
             chdir(folder),
@@ -87,7 +99,7 @@ def main() -> None:
             before = os.times()
             done = CliRunner().invoke(cli, ["verify", "--base", "HEAD", "--json"], catch_exceptions=False)
             spent = [end - start for start, end in zip(before, os.times(), strict=True)]
-        verdicts = " ".join(json.loads(line)["verdict"] for line in done.stdout.splitlines())
+        verdicts = dict(Counter(json.loads(line)["verdict"] for line in done.stdout.splitlines()))
         print(f"{layout}: {sum(spent[:2]):.1f} s, and {sum(spent[2:4]):.1f} s in other programs; {verdicts}", flush=True)
 
 

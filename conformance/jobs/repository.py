@@ -29,6 +29,7 @@ from kubeproof.conformance.report.proofs import format_proof
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults, hash_input
 from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, ConformTable, FailoverEntry, StoreEntry
@@ -40,6 +41,7 @@ from kubeproof.conformance.scenarios.project import (
     list_subjects,
     name_configuration,
     read_expectations,
+    read_former_invariants,
     read_project,
 )
 from kubeproof.conformance.scenarios.project_errors import point_at_key
@@ -138,20 +140,27 @@ class Verification:
 
     def _check_manifests(self, base: Base | None) -> Iterator[Result]:
         """Yield a result for each event of each entry of `manifests`, and one for the comparison with the base."""
+        from kubeproof.conformance.systems.kubernetes.invariants.static import list_changed
         from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
 
         invariants, accepted = read_expectations(HERE)
+        if base and invariants:
+            base.invariants = read_former_invariants(base.folder, invariants)
         executor = self.cluster or make_local_executor(self._processors)
         check = partial(
             check_applications, invariants=invariants, accepted=accepted, out=self._options.out, executor=executor, base=base
         )
         entries = [*list_manifests(self.project, HERE, self.release)]
+        applied: set[str] = set()
         for position, settings in enumerate(entries):
             check_entry = partial(check, settings, is_last=position == len(entries) - 1)
             for result in collect_results(settings.subject, check_entry, self.limits()):
+                applied.update(list_checked(result), list_unchecked(result))
                 yield _point_at_key(result, ("manifests", position))
         if base:
-            yield from base.report(BASE_SUBJECT, accepted)
+            idle = [invariant for invariant in list_changed(invariants, base.invariants) if invariant.name not in applied]
+            base.unchecked += [f"the invariant {invariant.name}: it applies to no object and event" for invariant in idle]
+            yield from base.report(BASE_SUBJECT, accepted, invariants)
 
     def _generate_failover_jobs(self, given: str | FailoverEntry) -> Iterator[Job]:
         entry = FailoverEntry([given]) if isinstance(given, str) else given

@@ -130,7 +130,7 @@ def manifests(
     *paths: Path,
     events: Names = (),
     deployed: Path | None = None,
-    invariants: Mapping[str, str | Mapping[str, str]] | None = None,
+    invariants: Mapping[str, str | Mapping[str, Any]] | None = None,
     accept: Mapping[str, str] | Iterable[Mapping[str, str]] = (),
     out: Path | None = None,
     suggestions: bool = True,
@@ -156,7 +156,7 @@ def manifests(
     limits = Limits(time_limit_s, memory_limit_mb)
     folder = format_path(out)
     results = check_applications(
-        wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions
+        wanted, limits, read_invariants(invariants, "manifests()", has_tables=True), accepted, out=folder, suggest=suggestions
     )
     return Outcomes(make_outcome(Examined, each, format_manifests_result) for each in results)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -169,6 +169,7 @@ def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Accepta
     """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
+    from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE
 
     if (project := read_project(folder)) is None:
         return (), []
@@ -178,11 +179,31 @@ def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Accepta
     def find_pattern(pattern: str) -> int | None:  # tomllib tells no positions
         return next((number for number, line in enumerate(lines, 1) if re.match(rf"[^#]*{pattern}", line)), None)
 
-    def find_key(name: str = "invariants", *_: str) -> int | None:
-        return find_pattern(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
+    def find_key(*keys: str | int) -> int | None:
+        line: int | None = locate_error(folder, reject_key(("invariants", *keys), "")).args[1]
+        return line
 
     accepted = [parse_configured(entry, str(path), find_pattern(re.escape(entry.reason[:40]))) for entry in project.accept]
-    return read_invariants(project.invariants, str(path), find_key), accepted
+    invariants = read_invariants(project.invariants, str(path), find_key, has_tables=True)
+    return tuple(invariant.resolve(READABLE) for invariant in invariants), accepted
+
+
+def read_former_invariants(folder: Path, current: Sequence[Invariant]) -> Sequence[Invariant]:
+    """Return the valid invariants of a base. Without a usable configuration, it gets the current ones."""
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+    from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE
+
+    project = None
+    with suppress(InvalidInput):
+        project = read_project(folder)
+    if project is None:
+        return current
+    valid = []
+    for name, given in project.invariants.items():
+        with suppress(InvalidInput):
+            [invariant] = read_invariants({name: given}, "the base", has_tables=True)
+            valid.append(invariant.resolve(READABLE))
+    return valid
 
 
 def list_manifests(project: Project, folder: Path, release: Release | None = None) -> Iterator[Settings]:

@@ -79,7 +79,7 @@ class ManifestViolation(PropertyViolation, kw_only=True):
     """The violation of one property for one object, with its counterexample."""
 
     object: str | None
-    """The object whose guarantee is violated; null for a custom invariant."""
+    """The object whose guarantee is violated; null for an invariant that names no offender."""
     file: str | None
     """The file of `change`, or else of the first place."""
     line: int | None

@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import list_names
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import ADDED_LABELS
 from kubeproof.conformance.systems.kubernetes.manifests.cluster import needs
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import list_backends
@@ -39,8 +40,6 @@ SETTINGS = ("ConfigMap", "Secret")
 """The kinds that bear only on the objects which name them, or which they name."""
 COUPLING = ("Node", "CSINode", "CSIStorageCapacity", "PersistentVolume", "ResourceQuota", *WEBHOOKS)
 """The kinds through which any workload may affect any other."""
-ADDED_LABELS = ("/pod-name", "/pod-index", "-hash", "job-name")
-"""The endings of labels that controllers add to pods."""
 NAME = re.compile(r"[a-z0-9-]+")
 
 

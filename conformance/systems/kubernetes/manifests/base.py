@@ -32,12 +32,15 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, list_changed, report_unmatched, select_for
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import Versions, discover, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import is_accepted
 from kubeproof.conformance.systems.kubernetes.manifests.moved import Moves
+from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, decode_rendered
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -70,6 +73,7 @@ class Base:
         self._paired: set[int] = set()
         self._unchanged: list[Rendering] = []
         self._changed: list[str] = []
+        self._applications: list[Application] = []
         self._forbids_removal = any(WITHDRAWN in entry.forbid for entry in current)
         self.checked: list[str] = []
         """The changed applications that were checked."""
@@ -78,14 +82,23 @@ class Base:
         self.gaps: list[Gap] = []
         """The gaps that belong to no application."""
         self._undeployed: list[str] = []
+        self.invariants: Sequence[Invariant] = ()
+        """The invariants of the base."""
+        self.assessed: dict[str, Inputs] = {}
+        """The applications of the latest entry, with what the invariants say of all their objects."""
+        self.reassessed: set[str] = set()
+        """Those of them that need nothing more: only an invariant that needs no search has changed."""
 
-    def find_changed(self, settings: Settings, limits: Limits, *, has_invariants: bool) -> Versions:
+    def find_changed(self, settings: Settings, limits: Limits, invariants: Sequence[Invariant]) -> Versions:
         """Return the applications of an entry that differ from the base. Raises InvalidInput and LimitReached."""
         applications = discover(settings, limits, self._store, self._checkout)
+        self._applications += applications
         names = {application.name for application in applications}
         entries = [settings] if settings in self._former else self._dropped
         candidates = [old for entry in entries for old in self._render_entry(entry, limits)]
         versions: Versions = []
+        self.assessed.clear()
+        self.reassessed.clear()
         renderings = [render_application(application, settings, limits) for application in applications]
         former = [old.application for old in candidates]
         moves = Moves(former, [new.application for new in renderings])
@@ -100,13 +113,24 @@ class Base:
             if staying and not new.application.error:
                 new = render_application(application, settings, limits)
             is_same = old and old.content == new.content and not refusals
+            own = select_for(application, invariants)
+            if old and is_same:
+                own = list_changed(own, select_for(old.application, self.invariants))
+            assessment = self._assess(new, old, settings, own) if old and own else Assessment()
+            if is_same and assessment != Assessment():
+                is_same = False
+                if assessment and not assessment.searched:
+                    self.reassessed.add(application.name)
+                else:
+                    self.assessed.pop(application.name, None)
+            is_whole = assessment is None or assessment.needs_all_workloads
             if is_same or (not settings.command and self._has_surfaced(application, old)):
                 self._unchanged.append(new)
                 continue
             self._changed.append(application.name)
             if old is None:
                 versions.append((application, None))
-            elif has_invariants or settings.node_size or settings.command or settings.kinds or application.chart:
+            elif is_whole or settings.node_size or settings.command or settings.kinds or application.chart:
                 versions.append((application, old.application))
             else:
                 versions.append(_omit_unaffected(new.application, old.application))
@@ -115,7 +139,20 @@ class Base:
                 self._undeployed.append(name)
         return versions
 
-    def report(self, subject: str, accepted: Sequence[Acceptance]) -> Iterator[Result]:
+    def _assess(self, new: Rendering, old: Rendering, settings: Settings, invariants: Sequence[Invariant]) -> Assessment | None:
+        """Evaluate the invariants that need no search. Return None if that fails; the check of the application says why."""
+        former = select_for(old.application, self.invariants)
+        try:
+            inputs = before = decode_rendered(new.application, settings, [*invariants, *former])
+            if new.content != old.content:
+                before = decode_rendered(old.application, settings, [*invariants, *former])
+            inputs = replace(inputs, old=before.objects, origins={**before.origins, **inputs.origins})
+            self.assessed[new.application.name] = inputs = inputs.assess(invariants, former, settings.events)
+        except InvalidInput:
+            return None
+        return inputs.assessment
+
+    def report(self, subject: str, accepted: Sequence[Acceptance], invariants: Sequence[Invariant]) -> Iterator[Result]:
         """Yield the result of the comparison, if anything was compared."""
         if not (self._changed or self._unchanged or self.gaps):
             return
@@ -123,6 +160,7 @@ class Base:
         unpaired = [old.application for found in self._rendered.values() for old in found if id(old) not in self._paired]
         removed = {old.name: old for old in unpaired if old.name not in present and not old.part_of}
         account = Account(["compared_with_base"], gaps=[*self.gaps])
+        account.gaps += report_unmatched(invariants, self.invariants, self._applications)
         details = BaseDetails(len(self._changed), len(self.checked), self.unchecked)
         for name, old in removed.items():
             if is_accepted(old, WITHDRAWN, accepted):

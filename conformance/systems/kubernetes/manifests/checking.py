@@ -34,17 +34,23 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_comman
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.static import list_resources, select_for
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
     PSEUDO_PROPERTIES,
     Acceptance,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.base import Base
+from kubeproof.conformance.systems.kubernetes.manifests.base import Base, render_application
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests, report_unrendered
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import (
+    KIND,
+    check_manifests,
+    report_assessed,
+    report_unrendered,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import (
     describe,
@@ -60,6 +66,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import (
     NoWorkload,
     OnlyLeftOut,
     OnlyPolicies,
+    decode_rendered,
     read_inputs,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJECTS_ACCEPTED, make_fact
@@ -108,10 +115,11 @@ def check_applications(
         if invariant.name in names:
             raise invariant.make_error("expected another name: a property has this one already")
         names.append(invariant.name)
+        for event in invariant.events:
+            _require_event(event, invariant)
+    invariants = [invariant.resolve(READABLE) for invariant in invariants]
     try:
-        versions = (
-            base.find_changed(settings, limits, has_invariants=bool(invariants)) if base else find_versions(settings, limits)
-        )
+        versions = base.find_changed(settings, limits, invariants) if base else find_versions(settings, limits)
     except LimitReached as limit:
         return [_report_limit(settings.subject, limit, started)]
     check = partial(
@@ -171,6 +179,10 @@ def _check_application(
 ) -> list[Result]:
     started = time.perf_counter()
     forbidden = settings.forbid if base else [*settings.forbid, LEFT_OUT]
+    own = select_for(application, invariants)
+    if base and application.name in base.reassessed:
+        base.checked.append(subject)
+        return [report_assessed(subject, base.assessed[application.name], accepted)]
 
     def read(settings: Settings, new: Application, old: Application | None) -> Inputs:
         return read_application(settings, limits, invariants, accepted, new, old, needs_workload=base is None)
@@ -187,6 +199,13 @@ def _check_application(
             subject, _add_refusals(Inputs((), accepted=tuple(accepted), gaps=tuple(gaps)), application, accepted)
         ):
             return results
+        if base and (assessed := base.assessed.get(application.name)) and assessed.assessment.has_new_findings:
+            return [report_assessed(subject, assessed, accepted)]
+        if own and isinstance(error, NoWorkload) and not old:
+            inputs = decode_rendered(render_application(application, settings, limits).application, settings, own)
+            inputs = inputs.assess(own, own, ())
+            if inputs.assessment.findings or (inputs.assessment.evaluated and not isinstance(error, OnlyPolicies)):
+                return [report_assessed(subject, inputs, accepted)]
         raise error if isinstance(error, NoWorkload) else NoWorkload(*error.args) from None
     except LimitReached as limit:
         return [_report_limit(subject, limit, started)]
@@ -203,10 +222,14 @@ def _check_application(
             Path(out).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise InvalidInput("--out", None, f"cannot create {out}: {error.strerror}") from None
+    if base and application.name in base.assessed:
+        inputs = replace(inputs, assessment=base.assessed[application.name].assessment)
+    elif own:
+        inputs = inputs.assess(own, select_for(old, base.invariants) if base and old else own, settings.events)
     problem = Problem(
         inputs.objects,
         inputs.old,
-        tuple(invariant.resolve(READABLE) for invariant in invariants),
+        tuple(inputs.assessment.searched),
         single_replicas=settings.single_replicas,
         strict=settings.strict,
         scores=settings.scores,
@@ -216,6 +239,7 @@ def _check_application(
         forbidden=tuple(name for name in dict.fromkeys(settings.forbid) if name in HAZARDS),
         deployer=inputs.deployer,
         has_invented_nodes=inputs.has_invented_nodes,
+        former_invariants=inputs.assessment.former,
     )
     events = [*dict.fromkeys(settings.events)]
     finder = _create_finder(settings, limits, invariants, application, None if inputs.old is None else old, inputs)
@@ -333,7 +357,7 @@ def read_application(
         nodes=Nodes(settings.nodes, settings.zones, settings.node_size),
         namespace=application.namespace or settings.namespace,
         accepted=[*accepted, *_declare_services(application)],
-        resources=[kind.plural for invariant in invariants for kind in invariant.resolve(READABLE).kinds],
+        resources=list_resources(invariants),
         is_strict=not settings.ignore_unknown_fields,
         kinds=settings.kinds,
         deployer=application.deployer,
@@ -365,7 +389,11 @@ def _note_omitted(result: Result, text: str) -> Result:
 def _require_known(acceptance: Acceptance, properties: Collection[str]) -> None:
     if acceptance.property not in properties:
         raise acceptance.make_error(explain_unknown_value(acceptance.property, properties))
+    _require_event(acceptance.event or "install", acceptance)
+
+
+def _require_event(event: str, entry: Acceptance | Invariant) -> None:
     try:
-        parse_event(acceptance.event or "install")
+        parse_event(event)
     except InvalidInput as error:
-        raise acceptance.make_error(error.args[2]) from None
+        raise entry.make_error(error.args[2]) from None

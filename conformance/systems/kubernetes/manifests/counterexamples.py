@@ -154,7 +154,9 @@ class _Replay:
         else:
             workloads = self._list_concerned(target[1])
             found = self._search.find_violations(self._stage, state, is_at_rest=self._has_converged())
-            violation = next((failed for failed in found if get_target(failed) == target), None)
+            # A Run has no code of an offence, and an old one not even the offender.
+            fitting = [failed for failed in found if failed.property == target[0] and target[1] in (None, *failed.objects[:1])]
+            violation = max(fitting, key=lambda failed: get_target(failed) == target, default=None)
         if violation is None:
             return None
         reconciling = self._search.reconciling

@@ -8,6 +8,7 @@ such an expression into a sequence of `Stage`s, which always starts with the ins
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from typing import NamedTuple
 
@@ -97,6 +98,15 @@ def parse_event(text: str) -> tuple[Stage, ...]:
 def generalize_event(event: str) -> str:
     """Return an event with rollout in the place of next_rollout. They take the same steps, from different versions."""
     return event.replace("next_rollout", "rollout")
+
+
+def includes_any(stages: Sequence[Stage], events: Iterable[str]) -> bool:
+    """Whether some stages have all parts of one of the events, as `rollout+drain` has those of `drain`."""
+
+    def list_parts(event: Sequence[Stage]) -> set[str]:
+        return {name for stage in event for name in stage.events} or {INSTALL.name}
+
+    return any(list_parts(parse_event(event)) <= list_parts(stages) for event in events)
 
 
 def applies_change(event: str) -> bool:

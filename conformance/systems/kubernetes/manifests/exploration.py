@@ -241,23 +241,26 @@ class _Plan:
         self._together: dict[str, Task] = {}
         self._shared: dict[str, dict[Ref, list[Task]]] = {}
         """For each event the Services of several groups, with the tasks of those."""
-        # Pods of other controllers only take up capacity, unless they can be preempted or an invariant can read them.
+        # Pods of other controllers only take up capacity, unless they can be preempted.
         priorities = cluster.demand.priorities
-        has_invariants = bool(cluster.inventory.problem.invariants)
         highest = max([priority for workload, own in priorities.items() if not workload.is_load for priority in own], default=0)
-        involved = [
-            workload
-            for workload in self._workloads
-            if has_invariants or not workload.is_load or min(priorities[workload]) < highest
-        ]
+        involved = [workload for workload in self._workloads if not workload.is_load or min(priorities[workload]) < highest]
         for event in events:
             stages = parse_event(event)
             groups = cluster.relations.partition(stages)
+            for invariant in cluster.inventory.problem.invariants:
+                observed = cluster.find_observed(invariant, stages)
+                # One workload may block an upgrade, and so change the state in which the others converge.
+                is_coupled = (invariant.is_eventual and "upgrade" in event) or any(workload.is_load for workload in observed)
+                if observed and (is_coupled or not invariant.is_per_workload):
+                    joined = observed.union(*[group for group in groups if observed & {*group}])
+                    groups = [group for group in groups if observed.isdisjoint(group)]
+                    groups.append(tuple(sorted(joined, key=numbers.__getitem__)))
             everything = {workload for workload in involved if workload.takes_part(stages)}.union(*groups)
             self._together[event] = Task(event, tuple(sorted([numbers[workload] for workload in everything])))
             tasks = {group: Task(event, tuple([numbers[workload] for workload in group])) for group in groups}
             apart = [task for group, task in tasks.items() if not only or any(workload.ref in only for workload in group)]
-            self._apart[event] = apart if is_grouped and not has_invariants else [self._together[event]]
+            self._apart[event] = apart if is_grouped else [self._together[event]]
             self._shared[event] = {}
             if self._apart[event] == apart and len(stages) > 1:
                 self._shared[event] = _find_shared_services(cluster, tasks, {*apart})

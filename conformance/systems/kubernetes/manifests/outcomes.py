@@ -17,6 +17,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import Obstacle
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -53,15 +54,15 @@ Verb = Literal[
     "taint",  # the node is found unreachable, and its pods are marked as not ready
 ]
 Violation = Finding[Ref, Obstacle]
-"""Its object is the Service, budget or workload whose guarantee is broken. An invariant has none."""
+"""Its object is the Service, budget or workload whose guarantee is broken, or the offender of an invariant, if any."""
 PENDING = "pending"
 """The code of `pods_placed` for a pod that lacks nothing but a node."""
 PORT_RENAMED = "port_renamed"
 """The code of `available` for a Service whose pods lack its named port during a change."""
-Target = tuple[str, Ref | None]
-"""A property, and the object for which it may fail."""
-Identity = tuple[str, str, Ref | None]
-"""An event, a property, and the object for which it fails."""
+Target = tuple[str, Ref | None] | tuple[str, Ref | None, str]
+"""A property, the object for which it may fail, and for an invariant the code of the offence."""
+Identity = tuple[str, str, Ref | None, str]
+"""An event, a property, the object for which it fails, and the code of an offence or ""."""
 
 
 class Write(NamedTuple):
@@ -122,8 +123,9 @@ class Step:
 
 
 def get_target(violation: Violation) -> Target:
-    """Return the property and the object of a violation."""
-    return violation.property, violation.objects[0] if violation.objects else None
+    """Return what tells a violation from others in one event."""
+    target = violation.property, violation.objects[0] if violation.objects else None
+    return (*target, violation.code) if violation.code.startswith(CODE_PREFIX) else target
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +158,7 @@ class Counterexample:
     @property
     def identity(self) -> Identity:
         """The key that identifies the violation, also in another version of the objects."""
-        return self.event, self.violation.property, self.subject
+        return self.event, self.violation.property, self.subject, "".join(get_target(self.violation)[2:])
 
 
 class Note(NamedTuple):
@@ -183,7 +185,7 @@ class Outcome:
     checked: tuple[str, ...] = ()
     """Only the properties that could have failed. There are none if the event cannot happen; a gap then says why."""
     counterexamples: tuple[Counterexample, ...] = ()
-    """One for each property and subject."""
+    """One for each identity."""
     gaps: tuple[Gap, ...] = ()
     outages: tuple[Ref, ...] = ()
     """The Services that can lose their single pod, which is outside the claim."""

@@ -78,6 +78,8 @@ class Problem:
     deployer: Deployer | None = None
     """Orders the release. Without one, all is applied concurrently, and hooks and CronJobs run only if a budget selects them."""
     has_invented_nodes: bool = False
+    former_invariants: tuple[Invariant, ...] | None = None
+    """The invariants of the deployed version, if they differ."""
 
     def may_fail(self, node: str) -> bool:
         """Whether the loss of a node or of a zone may hit a node."""

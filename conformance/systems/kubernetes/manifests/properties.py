@@ -15,6 +15,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_failing_probe
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import REPORT_POD
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, get_pod_template
@@ -26,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.losses import (
     find_tied_claims,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import PENDING, PORT_RENAMED, Violation
-from kubeproof.conformance.systems.kubernetes.manifests.search.observation import build_objects
+from kubeproof.conformance.systems.kubernetes.manifests.search.observation import build_view
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -89,10 +90,7 @@ def list_applicable(scope: Scope) -> list[str]:
         or any(REPORT_POD in operations for operations in group.webhooks.values()),
         "spread_kept": any(constraints_of(pod, "DoNotSchedule") for pod in pods),
     }
-    return [
-        *[name for name in PROPERTIES if applies.get(name, True)],
-        *[invariant.name for invariant in scope.inventory.problem.invariants],
-    ]
+    return [*[name for name in PROPERTIES if applies.get(name, True)], *[invariant.name for invariant in scope.invariants]]
 
 
 def _must_finish_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
@@ -120,6 +118,17 @@ def _explain_undone(state: State, number: int, ref: Ref, *, ends_rollout: bool) 
     return problems
 
 
+def _is_in_transit(workloads: Sequence[Workload], invariant: Invariant, violation: Violation) -> bool:
+    """Whether a violation is only about workloads that the change adds, removes or first selects, as an installation does."""
+    if violation.objects:
+        concerned = [workload for workload in workloads if workload.ref in violation.objects]
+    else:
+        concerned = [workload for workload in workloads if any(map(invariant.may_observe, workload.versions))]
+    return bool(concerned) and not any(
+        each.is_recurring or (each.installed and each.updated and invariant.may_observe(each.installed)) for each in concerned
+    )
+
+
 def _report_unplaced(ref: Ref, fate: str, code: str = "") -> Violation:
     return Finding("pods_placed", f"a pod of {ref} {fate}", code, (ref,))
 
@@ -133,7 +142,7 @@ class PropertyChecker:
         self._group = world.group
         self._ready = Memo(self._count_ready_on)
         self._broken = Memo(self._find_unavailable)
-        self._invariants = world.inventory.problem.invariants
+        self._invariants = world.scope.invariants
         self._is_strict = world.inventory.problem.strict
         self._tied = [find_tied_claims(world.scope, workload) for workload in world.group.workloads]
         self._always = [invariant for invariant in self._invariants if not invariant.is_eventual]
@@ -204,7 +213,7 @@ class PropertyChecker:
     def check_always(self, state: State) -> Sequence[Violation]:
         """Return the violations of the properties that must hold in every state."""
         broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
-        return [*broken, *self._check_invariants(state, self._always)] if self._always else broken
+        return [*broken, *self._check_invariants(state, self._always, is_converged=False)] if self._always else broken
 
     def check_converged(self, state: State, stage: Stage) -> Iterator[Violation]:
         """Yield the violations in a converged state."""
@@ -235,9 +244,8 @@ class PropertyChecker:
                 problems = {name: f"{message}: {outage}" for name, message in problems.items() if message}
             codes = {unplaced.property: unplaced.code} if unplaced and not outage else {}
             yield from [Finding(name, message, codes.get(name, ""), (ref,)) for name, message in problems.items() if message]
-        yield from self._check_invariants(
-            state, [invariant for invariant in self._invariants if invariant.is_eventual or not stage.events]
-        )
+        if self._invariants:
+            yield from self._check_invariants(state, self._invariants, is_converged=True)
 
     def _count_ready_on(self, number: int) -> int:
         """Return the packed counters of the ready pods of one `Host`. Their sum over all nodes has the totals."""
@@ -280,11 +288,14 @@ class PropertyChecker:
                     broken.append(Finding("budget_kept", message, objects=(ref,)))
         return broken
 
-    def _check_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
+    def _check_invariants(self, state: State, invariants: Sequence[Invariant], *, is_converged: bool) -> Iterator[Violation]:
+        view = build_view(self._world, self._reconciling, state)
         for invariant in invariants:
             self._world.effort.spend(30)
-            if not invariant.holds(lambda kind: build_objects(self._world, self._reconciling, state, kind.plural)):
-                yield Finding(invariant.name, f"the invariant {invariant.name} is false")
+            if invariant.resources or not invariant.holds(view.objects):
+                for violation in find_offences(invariant, view):
+                    if is_converged or not _is_in_transit(self._group.workloads, invariant, violation):
+                        yield violation
 
     def _find_unplaced(self, state: State, number: int, pods: Pods) -> Violation | None:
         """Return what keeps a pod from running. The losses of losses.py count last, and only with `--strict`."""

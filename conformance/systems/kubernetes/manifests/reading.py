@@ -12,10 +12,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -30,6 +31,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revi
 from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, assess, list_resources
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
@@ -52,7 +55,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.manifests.review import review
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.release import MIXED, Release
@@ -114,6 +118,12 @@ class Inputs:
     """The gaps that all events have."""
     forbidden: Collection[str] = (LEFT_OUT,)
     """The pseudo properties whose risks and omissions are gaps."""
+    assessment: Assessment = field(default_factory=Assessment)
+
+    def assess(self, invariants: Sequence[Invariant], former: Sequence[Invariant], events: Sequence[str]) -> Inputs:
+        """Add what the invariants say of the objects that are written, and not merely assumed. Raises InvalidInput."""
+        new, old = [[value for value in side if make_ref(value) in self.origins] for side in (self.objects, self.old or ())]
+        return replace(self, assessment=assess(invariants, former, new, old, events))
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
@@ -261,6 +271,25 @@ def _find_lost(before: Expansion, old_decoder: Decoder, left_out: Sequence[LeftO
     replaced = {(ref.namespace, ref.name) for ref in workloads if ref not in present}
     added = [owner.ref for owner in left_out if (owner.ref, owner.events) not in known and owner.ref.kind not in POLICY_KINDS]
     return {ref for ref in added if ref in explored or (ref.namespace, ref.name) in replaced}
+
+
+def decode_rendered(application: Application, settings: Settings, invariants: Iterable[Invariant]) -> Inputs:
+    """Return the objects of a rendered application without validating them, which is far cheaper. Raises InvalidInput."""
+    if application.error:
+        raise application.error
+    namespace = application.namespace or settings.namespace
+    decoder = Decoder((*DECISIVE, *list_resources(invariants)), is_strict=False, release=read_release(settings.release))
+    expansion = expand(decoder.decode_all(application.manifests or (), namespace), decoder, settings.kinds)
+    objects = _assemble_version(
+        add_hooks(expansion.objects, decoder, application.deployer or _assume_deployer(decoder), namespace)
+    )
+    accepted = [acceptance for found in objects for acceptance in parse_annotated(found)]
+    for ref, manifest in decoder.custom:
+        accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
+    origins = {found.ref: found.origin for found in objects if found.origin}
+    return Inputs(
+        tuple(found.value for found in objects), None, origins, accepted=tuple(accepted), stand_ins=tuple(expansion.stand_ins)
+    )
 
 
 def _assume_deployer(decoder: Decoder) -> Deployer:

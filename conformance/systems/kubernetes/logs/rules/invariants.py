@@ -1,4 +1,4 @@
-"""Evaluates a user's CEL invariant (kubernetes/invariants.py) on the states that logs show.
+"""Evaluates a user's CEL invariant (kubernetes/invariants/) on the states that logs show.
 
 The rule keeps the current objects of the kinds that the invariant reads, and evaluates it after each change. An eventual
 invariant is evaluated only at the end. If it is false while the logs may lack objects or fields, the verdict is `unknown`

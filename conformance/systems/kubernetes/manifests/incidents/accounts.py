@@ -48,7 +48,7 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
     account.extend(_account_for_owners(outcome, inputs, [owner for owner in left_out if owner.ref not in inherited]))
     account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden)
     inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
-    for example in outcome.counterexamples:
+    for example in _select_reported(outcome, inheritance):
         violation = _excuse(example, inputs, inheritance)
         name = violation.property
         if not inexact.isdisjoint(example.workloads):
@@ -60,6 +60,15 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
             if violation.excuse:
                 account.outside[name] = f"its violation is accepted: {violation.excuse.effect}"
     return account
+
+
+def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Counterexample]:
+    """Yield one counterexample for each property and object. Of several offences against an invariant, it is a new one."""
+    alike: dict[Hashable, list[Counterexample]] = {}
+    for example in outcome.counterexamples:
+        alike.setdefault(example.identity[:3], []).append(example)
+    for examples in alike.values():
+        yield min(examples, key=lambda each: (each.identity in inheritance.inherited, each.identity in inheritance.undecided))
 
 
 def find_user_reason(inputs: Inputs, example: Counterexample) -> str | None:

@@ -17,6 +17,7 @@ from functools import cached_property
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.invariants.offences import is_no_worse
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
@@ -124,6 +125,8 @@ class _Comparison:
 
     def is_unchanged(self, counterexample: Counterexample) -> bool:
         """Return whether a search of the deployed version would be the same one. An invariant may read any object."""
+        if counterexample.identity[3] and self._problem.former_invariants is not None:
+            return False
         if self._problem.invariants or counterexample.violation.property in WIRING:
             return self._problem.objects == self._deployed.objects
         return _describe_search(self._before, counterexample) == _describe_search(self._after, counterexample)
@@ -140,16 +143,19 @@ class _Comparison:
         by_event: dict[str, list[Counterexample]] = {}
         for example in doubtful:
             by_event.setdefault(example.event, []).append(example)
-        events: dict[frozenset[Ref], list[str]] = {}
+        events: dict[tuple[frozenset[Ref], bool], list[str]] = {}
         for event, examples in by_event.items():
             refs = frozenset(ref for example in examples for ref in self.find_predecessors(example))
-            events.setdefault(refs, []).append(event)
-        for refs, names in events.items():
-            for outcome in explore(self._deployed, names, limits, executor=executor, only=refs, effort=effort).outcomes:
-                found = {example.identity for example in outcome.counterexamples}
+            # A change may add an invariant and repair its offender. Its rollout still starts with the offence.
+            events.setdefault((refs, self._problem.former_invariants is None or applies_change(event)), []).append(event)
+        for (refs, is_current), names in events.items():
+            deployed = self._deployed if is_current else replace(self._deployed, invariants=self._problem.former_invariants or ())
+            for outcome in explore(deployed, names, limits, executor=executor, only=refs, effort=effort).outcomes:
                 for example in by_event[outcome.event]:
-                    if example.identity in found or _is_decided(outcome, example.violation.property):
-                        yield example.identity, example.identity in found
+                    codes = [found.identity[3] for found in outcome.counterexamples if found.identity[:3] == example.identity[:3]]
+                    is_inherited = is_no_worse(example.identity[3], codes)
+                    if is_inherited or _is_decided(outcome, example.violation.property):
+                        yield example.identity, is_inherited
 
 
 def _is_decided(outcome: Outcome, name: str) -> bool:

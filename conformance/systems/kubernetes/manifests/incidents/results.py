@@ -28,7 +28,8 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT
+from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
@@ -47,7 +48,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives imp
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome, Placement
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect
@@ -86,7 +87,7 @@ def check_manifests(
     With `only_new`, violations that the deployed version also has are accepted. In the default events that follow a change they
     always are, since a user who checks a change wants to know what that change does.
     """
-    chosen = events or (DEFAULT_EVENTS if problem.old is None else DEFAULT_EVENTS_OF_CHANGE)
+    chosen = _choose_events(problem, events)
     is_compared = problem.old is not None and (only_new or not events)
     own_limits = limits.share(NEW_VERSION_SHARE) if is_compared else limits
     exploration = Exploration(())
@@ -98,6 +99,8 @@ def check_manifests(
     if not outcomes:
         outcomes = [Outcome("install", (RENDERED, OBJECTS_ACCEPTED))]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
+    checked = {name for outcome in outcomes for name in outcome.checked}
+    omitted += [f"the invariant {each.name}: it applies to no event" for each in problem.invariants if each.name not in checked]
     chart = inputs.application.chart if inputs.application else None
     notes = [note for outcome in outcomes for note in _list_notes(outcome, problem)]
     risks = list_open_risks(inputs, "", inputs.inherited if only_new else ())
@@ -116,6 +119,7 @@ def check_manifests(
     counterexamples = [example for outcome in compared for example in outcome.counterexamples]
     unaccepted = [example for example in counterexamples if find_user_reason(inputs, example) is None]
     inheritance = find_inherited(problem, inputs.former_change, unaccepted, limits, executor)
+    outcomes[0] = _add_assessment(outcomes[0], inputs.assessment, inheritance if only_new else Inheritance())
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     reporter = _Reporter(
         subject,
@@ -129,6 +133,32 @@ def check_manifests(
         account = build_account(outcome, inputs, inheritance, only_new=only_new)
         results.append(name_owners(reporter.build_result(outcome, account, basis), inputs.stand_ins))
     return results
+
+
+def _choose_events(problem: Problem, events: Sequence[str]) -> list[str]:
+    defaults = DEFAULT_EVENTS if problem.old is None else DEFAULT_EVENTS_OF_CHANGE
+    chosen = [*events] or [*defaults, *[event for invariant in problem.invariants for event in invariant.events]]
+    if problem.former_invariants is not None:  # In the change's own rollout, an offence may be left over from the base.
+        chosen += [re.sub(r"\brollout", "next_rollout", event) for event in chosen]
+    return [*dict.fromkeys(chosen)]
+
+
+def _add_assessment(outcome: Outcome, assessment: Assessment, inheritance: Inheritance) -> Outcome:
+    """Add the invariants that need no search to an outcome, and record which of their violations are inherited."""
+    examples = [Counterexample(outcome.event, finding, (), (), Placement((), ()), ()) for finding in assessment.findings]
+    for example in examples:
+        inheritance.record(example.identity, is_inherited=example.violation in assessment.inherited)
+    return outcome.add_checks([invariant.name for invariant in assessment.evaluated], examples)
+
+
+def report_assessed(subject: str, inputs: Inputs, accepted: Sequence[Acceptance]) -> Result:
+    """Return the result of an application of which only invariants were evaluated."""
+    inputs = replace(inputs, accepted=(*accepted, *inputs.accepted))
+    inheritance = Inheritance()
+    outcome = _add_assessment(Outcome("install", (RENDERED,)), inputs.assessment, inheritance)
+    account = build_account(outcome, inputs, inheritance, only_new=True)
+    result = _Reporter(subject, inputs, Problem(()), None, None).build_result(outcome, account, ManifestsDetails())
+    return name_owners(result, inputs.stand_ins)
 
 
 def report_unrendered(subject: str, inputs: Inputs) -> list[Result]:
@@ -156,7 +186,8 @@ class _Reporter:
         started = time.perf_counter()
         decision = decide(account)
         examples: dict[object, Counterexample] = {
-            (example.violation.property, *example.violation.objects): example for example in outcome.counterexamples
+            (example.violation.property, example.violation.code, *example.violation.objects): example
+            for example in outcome.counterexamples
         }
         violations: list[ManifestViolation] = []
         accepted = []
@@ -168,7 +199,7 @@ class _Reporter:
                 else:
                     violations.append(fact)
                 continue
-            example = examples[finding.property, *finding.objects]
+            example = examples[finding.property, finding.code, *finding.objects]
             if finding.excuse:
                 accepted.append(_report_accepted(example, finding.excuse.effect))
             else:
@@ -192,13 +223,15 @@ class _Reporter:
     def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
         places = self._locate(counterexample)
         run = None
-        if self.out is not None and number <= RUNS_MAX:
+        if self.out is not None and number <= RUNS_MAX and counterexample.group:
             run = str(Path(self.out, self._name_run_file(counterexample)))
             with write_atomically(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
                 runs.write(file, source, problem, counterexample, places)
-        advice = self.adviser.suggest(counterexample, self._format_location) if self.adviser else Advice([])
+        advice = (
+            self.adviser.suggest(counterexample, self._format_location) if self.adviser and counterexample.group else Advice([])
+        )
         if is_installed_at_minimum(self.problem, counterexample.event, counterexample.workloads):
             counterexample = replace(counterexample, is_at_minimum=True)
         violation = describe_incident(counterexample, places)
@@ -210,7 +243,7 @@ class _Reporter:
 
     def _name_run_file(self, counterexample: Counterexample) -> str:
         """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""
-        event, name, ref = counterexample.identity
+        event, name, ref, _ = counterexample.identity
         words = f"{event}-{name}-{ref.name if ref else 'invariant'}"
         digest = crc32(repr((self.subject, words, ref)).encode())
         return f"{re.sub(r'[^A-Za-z0-9_+-]', '-', words)[:100]}-{digest:08x}.ndjson"
@@ -219,7 +252,8 @@ class _Reporter:
         """Return where the workloads, and the guarantee that they break, are written."""
         origins = [(ref, self.inputs.origins[ref]) for ref in list_concerned(counterexample) if ref in self.inputs.origins]
         places = [Place(format_ref(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
-        own = [invariant for invariant in self.problem.invariants if invariant.name == counterexample.violation.property]
+        invariants = [*self.problem.invariants, *self.inputs.assessment.evaluated]
+        own = [invariant for invariant in invariants if invariant.name == counterexample.violation.property]
         return places + [Place(f"invariant {invariant.name}", invariant.file, invariant.line) for invariant in own]
 
     def _format_location(self, ref: Ref) -> str:

@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.release import MIXED, Release
 
 OBJECT = "object"
@@ -47,10 +48,15 @@ SENTENCE = "sentence"
 T = TypeVar("T")
 
 
-class _Invariant(Struct, forbid_unknown_fields=True):
+class _Invariant(Struct, forbid_unknown_fields=True, omit_defaults=True):
     name: str
     when: Literal["always", "eventually"]
     expression: str
+    resources: tuple[str, ...] = ()
+    namespaces: tuple[str, ...] = ()
+    selector: Selector | None = None
+    events: tuple[str, ...] = ()
+    message: str = ""
 
 
 class _StoredPlace(Place, frozen=True, array_like=True):
@@ -111,7 +117,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         problem.single_replicas,
         problem.scores,
         tuple(
-            _Invariant(invariant.name, "eventually" if invariant.is_eventual else "always", invariant.expression)
+            _Invariant(when="eventually" if invariant.is_eventual else "always", **_select_stored(invariant))
             for invariant in problem.invariants
         ),
         tuple(_StoredPlace(*structs.astuple(place)) for place in places),
@@ -168,9 +174,14 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
     return Retraced(found, places, len(recorded) + sum(map(len, objects.values())))
 
 
+def _select_stored(invariant: Invariant | _Invariant) -> Json:
+    return {name: getattr(invariant, name) for name in _Invariant.__struct_fields__ if name != "when"}
+
+
 def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
     invariants = [
-        Invariant(stored.name, stored.expression, stored.when == "eventually", "options") for stored in options.invariants
+        Invariant(is_eventual=stored.when == "eventually", file="options", **_select_stored(stored))
+        for stored in options.invariants
     ]
     resolved = tuple(invariant.resolve(READABLE) for invariant in invariants)
     # Every violation is one of the strict problem, too.

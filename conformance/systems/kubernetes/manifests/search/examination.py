@@ -122,14 +122,17 @@ class _Examiner:
         # A search for the suspects alone stops at the last of them, maybe before it comes to an outage.
         searches = [search for search in self._searches if search.findings.is_complete] or self._searches
         outages = [
-            subject for search in searches[-1:] for name, subject in search.findings.paths if name == SINGLE_REPLICA and subject
+            subject
+            for search in searches[-1:]
+            for name, subject, *_ in search.findings.paths
+            if name == SINGLE_REPLICA and subject
         ]
         checked = self._list_checked(outages)
         doubts = self._doubts
         if self._suspects is None:
             undecided = checked
         else:
-            undecided = checked & {name for name, subject in self._suspects if (name, subject) not in paths}
+            undecided = checked & {target[0] for target in self._suspects if target not in paths}
         is_finished = self._real is not None and self._real.findings.is_complete and self._suspects is not None
         if doubts.has_untried_victims:
             limit = "too many possible victims of a preemption to try each order"
@@ -163,8 +166,8 @@ class _Examiner:
     def _is_reported(self, target: Target) -> bool:
         if self._focus:
             return target in self._focus
-        name, subject = target
-        return name != SINGLE_REPLICA and subject not in self._scope.group.shared
+        name, subject = target[:2]
+        return name != SINGLE_REPLICA and not (name == "available" and subject in self._scope.group.shared)
 
     def _search(self) -> None:
         if self._reductions.bounds and (bounds := find_bounds(self._scope, self._effort)):

@@ -1,6 +1,6 @@
 """Expands a compact search state into Kubernetes objects, so that users' CEL invariants can be evaluated on it.
 
-A state stores pods as numbers, and normally has no statuses. When an invariant reads `pods` or `deployments`, `build_objects`
+A state stores pods as numbers, and normally has no statuses. When an invariant reads `pods` or `deployments`, `build_view`
 rebuilds these objects: pods with their nodes, nodes with their taints, and workloads and budgets with the status that their
 controller would compute.
 """
@@ -8,22 +8,41 @@ controller would compute.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache, partial
 
+from kubeproof.conformance.systems.kubernetes.invariants.offences import View
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, encode_budget_status
-from kubeproof.conformance.systems.kubernetes.manifests.state import NOWHERE, UNREACHABLE, State
+from kubeproof.conformance.systems.kubernetes.manifests.state import AVAILABLE, DEAD, NOWHERE, PHASE, READY, UNREACHABLE, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 OF_WORKLOADS = ("deployments", "replicasets", "statefulsets", "daemonsets", "jobs")
 COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
 """The API omits these if they are 0, which would make every invariant ask whether they are there."""
 
 
-def build_objects(world: World, reconciling: Reconciling, state: State, resource: str) -> list[Json]:
-    """Return the objects of a resource in a state. Those that no step changes are as in the input."""
+def build_view(world: World, reconciling: Reconciling, state: State) -> View:
+    """Return what invariants can read in a state. Each kind is built when it is first read."""
+    owners: dict[Ref, Ref] = {}
+    pods = world.hosts.list_pods(state)
+    build = cache(partial(_build_objects, world, reconciling, state, owners))
+
+    def list_pods(workload: Ref, only_ready: bool) -> list[Json]:
+        found = []
+        for value, (pod, slot) in zip(build("pods"), pods, strict=True):
+            is_ready = pod & PHASE in (READY, AVAILABLE) and world.hosts.get_phase(state, slot) < DEAD
+            if world.group.workloads[world.templates.get(pod).workload].ref == workload and (is_ready or not only_ready):
+                found.append(value)
+        return found
+
+    return View(lambda kind: build(kind.plural), list_pods, owners)
+
+
+def _build_objects(world: World, reconciling: Reconciling, state: State, owners: dict[Ref, Ref], resource: str) -> list[Json]:
+    """Return the objects of a resource in a state, and add their `owners`. Those that no step changes are as in the input."""
     if resource == "pods":
-        return [*_build_pods(world, state)]
+        return [*_build_pods(world, state, owners)]
     if resource == "nodes":
         return [_build_node(world, state, node) for node in range(len(state.nodes))]
     if resource == "poddisruptionbudgets":
@@ -37,16 +56,21 @@ def build_objects(world: World, reconciling: Reconciling, state: State, resource
     if resource == "persistentvolumeclaims":
         return [claim.object for claim in world.inventory.storage.claims if not claim.rejection]
     if resource in OF_WORKLOADS:
-        pods = reconciling.group_by_workload(world.hosts.list_pods(state))
-        found = [value for number, own in enumerate(pods) for value in _build_workload(world, reconciling, state, number, own)]
+        found = []
+        for number, own in enumerate(reconciling.group_by_workload(world.hosts.list_pods(state))):
+            for value in _build_workload(world, reconciling, state, number, own):
+                owners[make_ref(value)] = world.group.workloads[number].ref
+                found.append(value)
         return [value for value in found if RESOURCES[value["kind"]].plural == resource]
     return [value for value in world.inventory.objects if RESOURCES[value["kind"]].plural == resource]
 
 
-def _build_pods(world: World, state: State) -> Iterator[Json]:
+def _build_pods(world: World, state: State, owners: dict[Ref, Ref]) -> Iterator[Json]:
     for index, (pod, slot) in enumerate(world.hosts.list_pods(state)):
         value = world.templates.object(pod, "" if slot == NOWHERE else world.topology.names[slot], index)
         name = world.templates.get(pod).name or f"{value['metadata'].get('generateName', '')}{index}"
+        owner = world.group.workloads[world.templates.get(pod).workload].ref
+        owners[Ref("Pod", owner.namespace, name)] = owner
         yield value | {"metadata": value["metadata"] | {"name": name}}
 
 

@@ -12,9 +12,10 @@ to a score.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -63,7 +64,9 @@ ALL = Reductions()
 class Traits:
     """The features that the pods of a group use in any version, and the reductions that these allow."""
 
-    def __init__(self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], capacity: Capacity) -> None:
+    def __init__(
+        self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], capacity: Capacity, invariants: Sequence[Invariant]
+    ) -> None:
         self._inventory = inventory
         self._group = group
         self._stages = stages
@@ -72,7 +75,7 @@ class Traits:
         self._kinds = {workload.ref.kind for workload in group.workloads}
         self._events = {event for stage in stages for event in stage.events}
         self._claims = sorted({number for workload in group.workloads for number in list_claims(inventory, workload)})
-        self._invariants = inventory.problem.invariants
+        self._invariants = invariants
         self.preempts = len({pod.priority for pod in self._pods}) > 1
         self.peak = sum(workload.count_peak_pods(stages) for workload in group.workloads)
         self._names_nodes = any(

@@ -13,13 +13,14 @@ from collections.abc import Sequence
 from functools import cached_property
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import Capacity, Demand
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Relations
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, includes_any
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Verb
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
@@ -61,6 +62,14 @@ class Cluster:
         self.demand = Demand(self.inventory)
         self.stoppages = Stoppages(self.inventory)
 
+    def find_observed(self, invariant: Invariant, stages: Sequence[Stage]) -> set[Workload]:
+        """Return the workloads whose search must evaluate an invariant in an event."""
+        if invariant.events and not includes_any(stages, invariant.events):
+            return set()
+        workloads = {workload for workload in self.inventory.workloads if workload.takes_part(stages)}
+        observed = {workload for workload in workloads if any(map(invariant.may_observe, workload.versions))}
+        return observed if observed or invariant.is_per_workload else workloads
+
 
 class Scope:
     """Some workloads during an event."""
@@ -72,7 +81,9 @@ class Scope:
         self.stoppages = cluster.stoppages if may_stop else None
         self.group = cluster.relations.build_group(workloads, stages)
         self.capacity = Capacity(cluster.demand, workloads, stages)
-        self.traits = Traits(cluster.inventory, self.group, stages, self.capacity)
+        invariants = cluster.inventory.problem.invariants
+        self.invariants = [invariant for invariant in invariants if cluster.find_observed(invariant, stages) & {*workloads}]
+        self.traits = Traits(cluster.inventory, self.group, stages, self.capacity, self.invariants)
         pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
         self.first_depth = SPARE_DEPTH + max(pods_per_node.values(), default=0)
 

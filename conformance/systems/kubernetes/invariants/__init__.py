@@ -1,0 +1,16 @@
+"""The invariants that users write in CEL, such as `objects("pods").size() <= 3`.
+
+`reading` makes an `Invariant` of what a user writes, `expressions` parses it, and `fields` checks it against the schema.
+`offences` finds the objects that make it false, and `static` evaluates it on manifests where no search is needed.
+"""
+
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.reading import (
+    ALWAYS,
+    EVENTUALLY,
+    parse_invariant_options,
+    read_expression,
+    read_invariants,
+)
+
+__all__ = ["ALWAYS", "EVENTUALLY", "Invariant", "parse_invariant_options", "read_expression", "read_invariants"]

@@ -1,0 +1,180 @@
+"""Decides which invariants apply to an application, and evaluates those that read nothing which an event changes.
+
+Most rules are about what is written. In a search they would be evaluated in every state, and keep it from exploring the
+workloads separately. Here they need only the decoded objects, so a new rule can be checked for hundreds of applications.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from os.path import normpath
+from typing import Any
+
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences, is_no_worse
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+
+AUTOSCALER = "HorizontalPodAutoscaler"
+CREATORS = {"Job": "CronJob", "PersistentVolumeClaim": "StatefulSet"}
+"""The kinds whose objects are all in the manifests, unless these have another kind."""
+
+
+@dataclass(slots=True)
+class Assessment:
+    """What the invariants say of one application before any search."""
+
+    searched: list[Invariant] = field(default_factory=list)
+    former: tuple[Invariant, ...] | None = None
+    """What the base has in place of those that are `searched`, if any of them is new or changed."""
+    evaluated: list[Invariant] = field(default_factory=list)
+    findings: list[Finding[Ref, Any]] = field(default_factory=list)
+    inherited: set[Finding[Ref, Any]] = field(default_factory=set)
+
+    @property
+    def has_new_findings(self) -> bool:
+        """Whether it has an offence that the base lacks."""
+        return not self.inherited.issuperset(self.findings)
+
+    @property
+    def needs_all_workloads(self) -> bool:
+        """Whether a check must include the workloads that a change does not affect."""
+        is_related = any(
+            not each.is_per_workload or {kind.name for kind in each.kinds} - {"Node", "Pod"} for each in self.searched
+        )
+        return is_related or self.former is not None or self.has_new_findings
+
+
+def list_resources(invariants: Iterable[Invariant]) -> list[str]:
+    """Return the resources that some invariants read."""
+    return [kind.plural for invariant in invariants for kind in (*invariant.kinds, *invariant.subjects)]
+
+
+def select_for(application: Application, invariants: Iterable[Invariant]) -> list[Invariant]:
+    """Return the invariants whose `applications` include one."""
+    return [each for each in invariants if any(_is_named(application, pattern) for pattern in each.applications or ["*"])]
+
+
+def _is_named(application: Application, pattern: str) -> bool:
+    names = [application.name, application.name.partition(" --values ")[0]]
+    if application.owner:
+        names += [application.owner.name, *map(str, application.sources[:1])]
+    return any(fnmatchcase(normpath(name), normpath(pattern)) for name in names)
+
+
+def report_unmatched(
+    invariants: Iterable[Invariant], former: Iterable[Invariant], applications: Sequence[Application]
+) -> Iterator[Gap]:
+    """Yield a gap for each new entry of `applications` that matches none. If it is misspelt, it turns its invariant off."""
+    known = {pattern for invariant in former for pattern in invariant.applications}
+    for invariant in invariants:
+        for pattern in invariant.applications:
+            if pattern not in known and not any(_is_named(application, pattern) for application in applications):
+                problem = explain_unknown_value(pattern, [application.name for application in applications])
+                yield Gap(
+                    GapKind.UNCHECKED,
+                    str(invariant.make_error(f"applications: {problem}")),
+                    (invariant.name,),
+                    (invariant.file, invariant.line),
+                )
+
+
+def list_changed(invariants: Iterable[Invariant], former: Iterable[Invariant]) -> list[Invariant]:
+    """Return the invariants that mean something other than each former one."""
+    meanings = [invariant.meaning for invariant in former]
+    return [invariant for invariant in invariants if invariant.meaning not in meanings]
+
+
+def assess(
+    invariants: Sequence[Invariant], former: Sequence[Invariant], new: Sequence[Json], old: Sequence[Json], events: Sequence[str]
+) -> Assessment:
+    """Evaluate what needs no search, and compare it with the `former` invariants of the `old` objects. Raises InvalidInput."""
+    assessment = Assessment()
+    changed = list_changed(invariants, former)
+    predecessors = [invariant for invariant in invariants if invariant not in changed]
+    predecessors += [invariant for invariant in former if invariant.name in {other.name for other in changed}]
+    # A count is false of a base that has nothing to count. That must not excuse the first objects that match.
+    predecessors = [each for each in predecessors if each.resources or not old or _covers(each, old)]
+    has_pods = any(map(find_pod_template, new))
+    for invariant in invariants:
+        if not _covers(invariant, [*old, *new]):
+            continue
+        needs_search = _needs_search(invariant, {value["kind"] for value in new}, events)
+        if needs_search and has_pods:
+            assessment.searched.append(invariant)
+            continue
+        if needs_search and invariant.may_read("status") and "poddisruptionbudgets" in list_resources([invariant]):
+            continue  # Their pods are in another application.
+        findings = _evaluate(invariant, new)
+        before = [other for other in predecessors if other.name == invariant.name and findings and old]
+        codes = [finding.code for other in before for finding in _evaluate(other, old)]
+        is_same = bool(codes) and invariant not in changed and _list_read(invariant, old) == _list_read(invariant, new)
+        inherited = {each for each in findings if is_no_worse(each.code, codes) or (is_same and each.code in codes)}
+        if not invariant.resources and not inherited.issuperset(findings):
+            invariant.holds(_make_view(new).objects)  # An expression without a value is invalid, and not violated.
+        assessment.evaluated.append(invariant)
+        assessment.findings += findings
+        assessment.inherited |= inherited
+    if any(invariant not in predecessors for invariant in assessment.searched):
+        names = [invariant.name for invariant in assessment.searched]
+        assessment.former = tuple(invariant for invariant in predecessors if invariant.name in names)
+    return assessment
+
+
+def _covers(invariant: Invariant, objects: Sequence[Json]) -> bool:
+    """Whether some objects have anything that an invariant is about."""
+    matching = {value["kind"] for value in objects if invariant.matches(value)}
+    if any(map(invariant.may_match_pods, objects)):
+        matching |= {"Pod", "ReplicaSet", *[created for created, kind in CREATORS.items() if kind in matching]}
+    if any(map(find_pod_template, objects)):
+        is_within = "Pod" in matching or any(invariant.matches(value) for value in objects if make_ref(value).namespace)
+        if (is_within and not invariant.subjects) or any(kind.name == "Node" for kind in invariant.subjects):
+            return True
+    return any(kind.name in matching for kind in invariant.subjects or invariant.kinds)
+
+
+def _needs_search(invariant: Invariant, present: Collection[str], events: Sequence[str]) -> bool:
+    kinds = [kind.name for kind in (*invariant.kinds, *invariant.subjects)]
+    if any(kind in ("Pod", "Node", "ReplicaSet") or CREATORS.get(kind) in present for kind in kinds):
+        return True
+    is_scaled = AUTOSCALER in present and any("scale" in event for event in (*events, *invariant.events))
+    return invariant.reads_own_pods or invariant.may_read("status") or (is_scaled and invariant.may_read("replicas"))
+
+
+def _evaluate(invariant: Invariant, objects: Sequence[Json]) -> list[Finding[Ref, Any]]:
+    """Return the offences of some objects. Like a search, it also starts from the fewest replicas that autoscalers leave."""
+    findings = [*find_offences(invariant, _make_view(objects))]
+    minimums = {find_scale_target(each): each["spec"].get("minReplicas") or 1 for each in objects if each["kind"] == AUTOSCALER}
+    if minimums and invariant.may_read("replicas"):
+        scaled = [*objects]
+        for index, value in enumerate(objects):
+            if make_ref(value) in minimums and value.get("spec", {}).get("replicas"):
+                scaled[index] = value | {"spec": value["spec"] | {"replicas": minimums[make_ref(value)]}}
+        for finding in find_offences(invariant, _make_view(scaled)):
+            if finding not in findings:
+                findings.append(finding._replace(message=f"{finding.message} (at minReplicas)"))
+    return findings
+
+
+def _make_view(objects: Sequence[Json]) -> View:
+    return View(lambda kind: [value for value in objects if value["kind"] == kind.name])
+
+
+def _list_read(invariant: Invariant, objects: Sequence[Json]) -> object:
+    """Return the objects that an invariant reads, reduced to the fields that it names. Where it names none, all are kept."""
+    words = list_words(invariant.program.tree)
+
+    def reduce(value: Any) -> Any:
+        if isinstance(value, dict) and not words.isdisjoint(value):
+            return {name: reduce(part) for name, part in value.items() if name in words}
+        return [*map(reduce, value)] if isinstance(value, list) else value
+
+    return [*map(reduce, invariant.bind(_make_view(sorted(objects, key=make_ref)).objects).values())]

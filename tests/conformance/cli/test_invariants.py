@@ -1,0 +1,157 @@
+"""Invariants in `kubeproof verify`, and those of the manual."""
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+import yaml
+
+import kubeproof
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
+from tests.conformance.cli.test_manifests_command import invoke
+from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
+from tests.conformance.cli.test_repositories import write
+from tests.conformance.systems.kubernetes.manifests import builders as b
+
+pytestmark = pytest.mark.long
+PAGE = (Path(__file__).parents[3] / "docs/invariants.md").read_text()
+FIRST, TEN = (tomllib.loads(text)["invariants"] for text in re.findall(r"```toml\n(.*?)```", PAGE, re.DOTALL))
+RECREATE = {"type": "Recreate"}
+BUDGET = b.budget("web", maxUnavailable=1)
+
+
+def web(replicas, kind="Deployment", **spec):
+    value = b.workload("web", replicas, kind, **spec)
+    value["metadata"]["labels"] = {"singleton": "true", "tier": "critical"}
+    value["spec"]["template"]["metadata"]["labels"]["database"] = "orders"
+    return value
+
+
+TWINS = {
+    "two_zones": ([web(2), BUDGET], [web(3, pod=b.spread("web")), BUDGET]),
+    "half_survives": ([web(3), *b.nodes(2)], [web(2, pod=b.spread("web")), *b.nodes(2)]),
+    "quorum": ([web(3, "StatefulSet"), *b.nodes(2)], [web(3, "StatefulSet"), BUDGET, *b.nodes(2)]),
+    "harmless_failure": ([web(2, strategy=b.rolling(0, 1))], [web(2)]),
+    "one_version": ([web(1)], [web(1, strategy=RECREATE)]),
+    "singleton": ([web(1, strategy=RECREATE)], [web(1, "StatefulSet")]),
+    "connections": ([web(2)], [web(2, strategy=RECREATE)]),
+    "apart": ([web(2), *b.nodes(2)], [web(2, pod=b.apart("web"))]),
+    "self_healing": ([web(1, "StatefulSet")], [web(1)]),
+    "still_drainable": ([web(2, "StatefulSet"), BUDGET], [web(2), BUDGET]),
+}
+
+
+def dump(*objects):
+    return yaml.safe_dump_all(objects)
+
+
+@pytest.mark.parametrize("name", TEN)
+def test_each_invariant_of_the_manual_tells_an_offender_from_its_twin(name):
+    events = TEN[name]["events"]
+    event = events if isinstance(events, str) else events[-1]
+    for objects, verdict in zip(TWINS[name], ("violated", "holds"), strict=True):
+        write({"web.yaml": dump(*objects)})
+        [result] = kubeproof.manifests("web.yaml", events=[event], invariants={name: TEN[name]}, suggestions=False, out="runs")
+        assert result.properties[name] == verdict
+    assert invoke(f"replay {next(Path('runs').glob(f'*-{name}-*'))}")[0] == 0
+
+
+def test_static_invariants_name_their_offender_and_add_no_state():
+    offender = web(1, pod={"containers": [{"name": "main", "image": "web:latest"}]})
+    offender["metadata"]["namespace"] = "prod-eu"
+    write({"web.yaml": dump(b.workload("api", 2), offender)})
+    [plain], [result] = (kubeproof.manifests("web.yaml", events=["rollout"], invariants=given) for given in ({}, FIRST))
+    assert result.message == "the invariant pinned is false for Deployment web, at main: pin the image"
+    assert result.distinct == plain.distinct
+
+
+def rule(text, event="rollout"):
+    return {"kubeproof.toml": configure(events=f'"{event}"')["kubeproof.toml"] + f"\ninvariants.rule = {text}"}
+
+
+def find_offenders(options="--base HEAD"):
+    code, results = invoke(f"verify {options}")
+    found = {each["object"] for result in results for each in result.get("violations", ()) if each["property"] == "rule"}
+    assert code == bool(found), results
+    return found
+
+
+READY = '{ resources = "deployments", always = "readyPods.size() >= 2" }'
+REPLICAS = '{ resources = "deployments", always = "object.spec.replicas >= 2" }'
+
+
+@pytest.mark.parametrize("text", [READY, REPLICAS])
+def test_only_a_new_offender_fails(text):
+    commit(rule(text) | {"app/web.yaml": dump(web(1))})
+    write({"app/api.yaml": dump(b.workload("api", 2)), "app/web.yaml": dump(web(1, cpu=1))})
+    assert not find_offenders()
+    write({"app/api.yaml": dump(b.workload("api", 1))})
+    assert find_offenders() == {"Deployment api"}
+
+
+@pytest.mark.slow
+def test_a_count_is_checked_for_the_first_pods_that_it_selects():
+    text = """{ objectSelector.matchLabels.app = "web", always = 'objects("pods").size() >= 2' }"""
+    commit(rule(text) | {"app/api.yaml": dump(b.workload("api", 1))})
+    for replicas, offenders in (2, set()), (1, {None}):
+        write({"app/web.yaml": dump(web(replicas))})
+        assert find_offenders() == offenders
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["two_zones", "half_survives", "one_version", "apart", "self_healing", "connections"])
+def test_separate_searches_find_the_offences_of_a_joint_one(name):
+    [invariant] = read_invariants({name: TEN[name]}, "", has_tables=True)
+    objects = (*b.nodes(2), web(2), b.workload("api", 1, strategy=RECREATE))
+    problem = Problem(objects, invariants=(invariant.resolve(READABLE),))
+    found = []
+    for reductions in ALL, ALL._replace(groups=False):
+        [outcome] = explore(problem, invariant.events, reductions=reductions).outcomes
+        assert name in outcome.checked
+        assert not outcome.gaps
+        found.append({example.identity for example in outcome.counterexamples})
+    assert found[0] == found[1]
+
+
+def test_a_count_may_improve_but_not_get_worse():
+    commit(rule("'objects(\"pods\").size() >= 4'", "install") | {"web.yaml": dump(web(2))})
+    for replicas, offenders in (3, set()), (1, {None}):
+        write({"web.yaml": dump(web(replicas))})
+        assert find_offenders() == offenders
+
+
+@pytest.mark.parametrize("text", [pytest.param(READY, marks=pytest.mark.slow), REPLICAS])
+def test_a_changed_invariant_checks_the_applications_that_it_covers(text):
+    commit(rule("'true'") | {"one/web.yaml": dump(web(1)), "two/web.yaml": dump(web(2))})
+    write(rule(text.replace("{", '{ applications = "tw*",')))
+    assert not find_offenders()
+    write(rule(text.replace("{", '{ applications = "tow",')))
+    assert invoke("verify --base HEAD")[0] == 2
+    write(rule(text))
+    assert find_offenders() == {"Deployment web"}
+    write({"one/web.yaml": dump(web(2))})
+    assert not find_offenders()
+
+
+def test_an_application_without_workloads_is_bound_and_can_accept_an_offender():
+    settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web"}}
+    commit({"web.yaml": dump(settings)})
+    write(rule("'objects(\"cm\").all(c, has(c.immutable))'"))
+    assert find_offenders() == find_offenders("") == {"ConfigMap web"}
+    settings["metadata"]["annotations"] = {"kubeproof.io/accept": "rule: it is reloaded"}
+    write({"web.yaml": dump(settings)})
+    assert not find_offenders()
+
+
+def test_a_mistake_fails_the_change_that_makes_it():
+    commit({"web.yaml": dump(web(2))})
+    write(rule(READY.replace("{", '{ events = "drian",')))
+    assert invoke("verify --base HEAD")[0] == 3
+    write(rule(REPLICAS.replace("replicas", "replica")))
+    with pytest.raises(InvalidInput, match=r"kubeproof\.toml:2: invariants\.rule: undefined field 'replica'"):
+        invoke("verify --base HEAD")
