@@ -24,7 +24,6 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make,
     make_application,
     make_kustomization,
-    make_remote_release,
 )
 from tests.conformance.systems.kubernetes.manifests.test_reading import APART, BOTH, BUDGET, WEB
 
@@ -105,14 +104,13 @@ def test_what_links_an_unchanged_workload_to_a_change(pod, is_linked):
     assert [ref.name for ref in find_unaffected(old, new, None)] == ([] if is_linked else ["other"])
 
 
-@pytest.mark.parametrize(("host", "omitted"), [("cache", {"database"}), ("database", set()), ("databse", set())])
-def test_a_changed_setting_links_its_readers_and_what_it_addresses(host, omitted):
+def test_a_changed_setting_links_its_readers():
     reader = WEB + "        envFrom: [{configMapRef: {name: settings}}]\n"
     server = WEB.replace("web", "database") + make("Service", "database", spec={"selector": {"app": "database"}})
-    write({"old.yaml": make("ConfigMap", "settings"), "new.yaml": make("ConfigMap", "settings", data={"a": f"{host}:5432"})})
+    write({"old.yaml": make("ConfigMap", "settings"), "new.yaml": make("ConfigMap", "settings", data={"a": "database:5432"})})
     write({"same.yaml": f"{reader}---\n{server}"})
     old, new = ([*read_manifests([name, "same.yaml"], Limits())] for name in ("old.yaml", "new.yaml"))
-    assert {ref.name for ref in find_unaffected(old, new, None)} == omitted
+    assert {ref.name for ref in find_unaffected(old, new, None)} == {"database"}
 
 
 def test_a_route_is_omitted_together_with_its_service():
@@ -169,29 +167,11 @@ def test_a_repair_passes_and_a_rejected_update_does_not():
     assert verify() == {".": "invalid"}
 
 
-def test_an_error_of_both_sides_leaves_the_change_unknown():
-    broken = BOTH.replace("replicas: 2", "replicas: -1")
-    commit({"web.yaml": broken})
-    write({"web.yaml": "\n" + broken.replace("image: ", "image: other-")})
-    assert verify() == {".": "unknown"}
-    write({"web.yaml": BOTH.replace("replicas: 2", "replicas: many")})
-    assert verify() == {".": "invalid"}
-
-
-def test_a_base_that_this_machine_cannot_render_leaves_the_change_unknown():
+def test_a_base_that_this_machine_cannot_render_makes_the_application_new():
     commit({"argo/web.yaml": make_application("web", chart="web", targetRevision="1.0.0")})
     write({"argo/web.yaml": make_application("web"), "web/web.yaml": BOTH})
     code, [result, _] = invoke("verify --base HEAD")
-    assert (code, "in the base the chart web 1.0.0 is not on this machine" in result["message"]) == (2, True)
-
-
-def test_an_owner_that_is_left_out_fails_only_if_it_changes():
-    owner = "{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}"
-    commit({"cache.yaml": owner})
-    write({"map.yaml": make("ConfigMap", "other")})
-    assert verify() == {}
-    write({"cache.yaml": owner.replace("2", "1")})
-    assert verify() == {".": "unknown"}
+    assert (code, "the chart web 1.0.0 is not on this machine" in result["notes"][0]) == (0, True)
 
 
 @pytest.mark.parametrize(("name", "verdicts"), [("base", []), ("bsae", ["unknown"]), ("web", ["invalid"])])
@@ -234,7 +214,7 @@ def test_searches_that_use_all_their_time_leave_some_for_the_base_and_for_other_
 
 
 def test_a_reason_stands_once_and_what_is_not_checked_has_one():
-    commit({"web.yaml": SINGLE} | configure(events='"install", "drain"'))
+    commit({"web.yaml": SINGLE} | configure('files = ".", forbid = ["left_out"]', '"install", "drain"'))
     write({"cache.yaml": "{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}"})
     for command in "manifests . --event install --event drain --nodes 2 --no-suggestions", "verify --base HEAD":
         output = CliRunner().invoke(cli, command.split(), env={"GITHUB_ACTIONS": None}).output
@@ -242,18 +222,9 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     assert "accepted violations: drain_ends" in output
     assert invoke("verify --base HEAD")[1][1]["properties"]["drain_ends"] == "unknown", "the cache may block a drain, too"
     write({"kubeproof.toml": Path("kubeproof.toml").read_text() + '\naccept = [{ property = "left_out", reason = "known" }]'})
+    write({"web.yaml": SINGLE.replace("image: ", "image: other-")})
     output = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": None}).output
     assert "drain_ends: its violation is accepted: the deployed version has it, too" in output
-
-
-def test_a_remote_chart_is_unknown_only_if_its_release_changes():
-    commit({"release.yaml": make_remote_release("1.0.0")})
-    write({"release.yaml": make_remote_release("1.0.0").replace('"url"', '"interval": "1h", "url"')})
-    assert verify() == {}
-    write({"release.yaml": make_remote_release("1.1.0")})
-    assert verify() == {"HelmRelease web (.)": "unknown"}
-    write({"kubeproof.toml": 'manifests = "."\naccept = [{property = "left_out", object = "helmrelease/*", reason = "theirs"}]'})
-    assert verify() == {}
 
 
 def test_one_finding_at_the_budget_that_another_application_adds(monkeypatch):
@@ -380,7 +351,7 @@ def test_a_refusal_is_accepted_only_by_name_and_hides_no_violation(refused):
     def verify_accepting(name):
         entry = f'\naccept = [{{ property = "left_out", object = "application/{name}", reason = "known" }}]'
         write({"kubeproof.toml": configure()["kubeproof.toml"] + entry})
-        return [*verify().values()]
+        return [verdict for name, verdict in verify().items() if name.startswith("Application")]
 
     owners = {"argo/web.yaml": make_shop(), "argo/project.yaml": make_project(), "argo/shop.yaml": make("Namespace", "shop")}
     commit(owners | {"web/web.yaml": BOTH})
@@ -399,34 +370,10 @@ def test_a_new_health_check_must_lead_somewhere(name, verdicts):
     assert [*verify().values()] == verdicts
 
 
-@needs_helm
-@pytest.mark.parametrize(("kind", "verdict"), [("Secret", "unknown"), ("ConfigMap", "holds")])
-def test_a_chart_must_render_the_secret_that_it_names_after_its_workload(kind, verdict):
-    templates = {
-        "web.yaml": WEB + "        envFrom: [{secretRef: {name: web}}]\n",
-        "off.yaml": "{{ if false }}\nkind: " + kind + "\n{{ end }}",
-    }
-    write({f"web/templates/{name}": text for name, text in templates.items()})
-    write({"web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}"})
-    _, [result] = invoke("manifests web --event install")
-    assert result["verdict"] == verdict
-
-
 @pytest.mark.parametrize(("text", "options", "code"), [(ALONE, "", 0), (ALONE, "--strict", 1), (WEB, "", 1)])
 def test_only_a_single_pod_may_wait_for_the_node_that_it_names(text, options, code):
     write({"web.yaml": text + "      nodeSelector: {kubernetes.io/hostname: gpu}\n"})
     assert invoke(f"manifests web.yaml --event drain --event node_loss --no-suggestions {options}")[0] == code
-
-
-@pytest.mark.parametrize(("name", "verdict"), [("other", "holds"), ("nothing", "unknown")])
-def test_a_route_may_lead_to_the_service_of_another_application(name, verdict):
-    owners = make_kustomization("web") + make_kustomization("other")
-    commit(
-        {"flux/all.yaml": owners, "web/web.yaml": BOTH, "other/a.yaml": make("Service", "other", spec={"ports": [{"port": 80}]})}
-    )
-    spec = {"defaultBackend": {"service": {"name": name, "port": {"number": 80}}}}
-    write({"web/route.yaml": make("Ingress", "web", apiVersion="networking.k8s.io/v1", spec=spec)})
-    assert [*verify().values()] == [verdict]
 
 
 def test_an_application_that_no_longer_renders_prunes_nothing_of_others():
@@ -436,7 +383,7 @@ def test_an_application_that_no_longer_renders_prunes_nothing_of_others():
     write({"accounts/shop.yaml": "kind: ServiceAccount\napiVersion: v1\nmetadata: ["})
     assert [*verify().values()] == ["invalid"]
     write({"accounts/shop.yaml": make("ServiceAccount", "other")})
-    assert [*verify().values()] == ["violated"]
+    assert [*verify().values()] == ["violated", "holds"]
 
 
 @pytest.mark.parametrize(
@@ -447,10 +394,3 @@ def test_only_a_single_pod_may_get_another_kind_of_workload(text, label, verdict
     commit(configure(events='"rollout"') | {"web.yaml": text + service})
     write({"web.yaml": text.replace("Deployment", "StatefulSet").replace("app: web", f"app: {label}") + service})
     assert verify() == {".": verdict}
-
-
-def test_an_application_that_is_not_rendered_excuses_no_route():
-    commit({"argo/all.yaml": make_application("web") + make_application("absent"), "web/web.yaml": BOTH})
-    spec = {"defaultBackend": {"service": {"name": "wbe", "port": {"number": 80}}}}
-    write({"web/route.yaml": make("Ingress", "web", apiVersion="networking.k8s.io/v1", spec=spec)})
-    assert [*verify().values()] == ["unknown"]

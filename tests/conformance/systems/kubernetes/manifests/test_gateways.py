@@ -1,4 +1,4 @@
-"""A route that its gateway or mesh would not serve is a gap, and its corrected twin is none."""
+"""A route that its gateway or mesh would not serve is found, and its corrected twin is not."""
 
 import pytest
 
@@ -52,6 +52,6 @@ def split(name="stable", app="web"):
     ],
 )
 def test_a_route_must_be_served(text, wrong, right):
-    [gap] = find_unserved_routes(decode([web(), service(), *wrong]))
-    assert text in gap.text
+    [fact] = find_unserved_routes(decode([web(), service(), *wrong]))
+    assert text in fact.text
     assert not [*find_unserved_routes(decode([web(), service(), *right]))]

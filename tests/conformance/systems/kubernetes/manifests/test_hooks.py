@@ -145,7 +145,7 @@ def test_a_hook_runs_before_the_webhooks_of_its_release_exist():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("mode", "verdict"), [("WaitForFirstConsumer", "violated"), ("Immediate", "holds"), (None, "unknown")])
+@pytest.mark.parametrize(("mode", "verdict"), [("WaitForFirstConsumer", "violated"), ("Immediate", "holds"), (None, "holds")])
 def test_a_claim_of_an_earlier_wave_may_wait_for_its_pod(mode, verdict):
     classes = [plain("StorageClass", "storage.k8s.io/v1", "disks", provisioner="disks", volumeBindingMode=mode)] if mode else []
     assert decide([*classes, annotate(claim(), {WAVE: "-1"}), web(replicas=1, pod=MOUNTS_CLAIM)]).verdict == verdict

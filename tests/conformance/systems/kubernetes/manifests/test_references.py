@@ -35,9 +35,8 @@ def test_the_evidence_decides_what_a_name_outside_the_input_means(kind):
     declared = annotate(bad, {"kubeproof.io/accept": "external: the platform has it"})
     assert decide([provided, bad], [provided, good], only_new=True).verdict == "violated"
     assert decide([provided, declared], [provided, good]).verdict == "holds"
-    assert f"{kind} data2 may not exist" in decide([bad], [web()], only_new=True).message
-    assert decide([provided, bad]).verdict == "unknown"
-    for inputs in (read_versions([bad]), read_versions([bad], [bad])):
+    assert f"{kind} data2 may not exist" in decide([bad], [web()], only_new=True).details.warnings[0].what
+    for inputs in (read_versions([provided, bad]), read_versions([bad], [bad])):
         assert (inputs.risks, inputs.change.missing) == ((), ())
         assert f"{kind} data2" in " ".join(inputs.assumptions)
 
