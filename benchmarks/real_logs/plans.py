@@ -20,6 +20,7 @@ from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.harness.steps import NotPossible, list_requests
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.informer import Informer
@@ -51,6 +52,13 @@ def load_unusual_families() -> list[Family]:
                 parts["mutable"] = parts["mutable"] | own["mutable"]
             families.append(msgspec.structs.replace(family, parts=parts, moves=family.moves | own.get("moves", {})))
     return families
+
+
+def crashes_manager(step: Step, git_version: str) -> bool:
+    """Whether a step would end the recording: a negative history limit of a StatefulSet causes a panic (k/k#129322, #129323)."""
+    version = tuple(map(int, re.findall(r"\d+", git_version)[:3]))
+    is_affected = version < (1, 31, 5) or version == (1, 32, 0)
+    return is_affected and (at(step.value, "spec", "revisionHistoryLimit") or 0) < 0
 
 
 class ObjectCache:
@@ -120,6 +128,8 @@ class RunningPlan:
     def _is_wanted(self, step: Step) -> bool:
         kind, _, name = step.target
         if step.verb == "add-node" and name not in NODE_NAMES:
+            return False
+        if crashes_manager(step, self._cluster.version):
             return False
         return kind != "Node" or self._random.random() < NODE_MOVES
 

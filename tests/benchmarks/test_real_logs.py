@@ -6,9 +6,10 @@ import shutil
 import pytest
 
 from benchmarks.real_logs.alarms import check_recording
-from benchmarks.real_logs.plans import load_unusual_families
+from benchmarks.real_logs.plans import crashes_manager, load_unusual_families
 from benchmarks.real_logs.recording import record
 from kubeproof.conformance.conform.generated.grammar import build_strategy
+from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.run.verdict import Verdict
 
 
@@ -17,6 +18,15 @@ def test_all_moves_have_their_parts():
     for family in load_unusual_families():
         for move in family.moves:
             build_strategy(family, move).validate()
+
+
+@pytest.mark.parametrize(
+    ("version", "limit", "crashes"),
+    [("v1.31.4", -1, True), ("v1.31.4", 0, False), ("v1.31.14", -1, False), ("v1.32.0", -1, True)],
+)
+def test_a_step_is_left_out_only_for_the_releases_that_it_crashes(version, limit, crashes):
+    step = Step("patch", {"kind": "StatefulSet", "spec": {"revisionHistoryLimit": limit}})
+    assert crashes_manager(step, version) is crashes
 
 
 @pytest.mark.slow
