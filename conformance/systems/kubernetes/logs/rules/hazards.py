@@ -26,6 +26,7 @@ PAGES_BY_NAMESPACE = "namespace_selector_breaks_pages"
 LOSES_STATUS = "last_finalizer_loses_status"
 UNFENCED = "former_leader_is_unfenced"
 MUTATED = "webhook_changes_request"
+RECOUNTED = "recount_misses_new_object"
 _OF_PROPAGATION = frozenset({"orphan", "foregroundDeletion"})
 """A deletion with another propagation policy drops these finalizers by itself."""
 
@@ -45,6 +46,13 @@ class Handover(NamedTuple):
     """Its sender, and those that had just written an object on which it depends."""
     former_leaders: set[str]
     """Those that were still active, although they had lost their Lease."""
+
+
+class Excess(NamedTuple):
+    """By how much a quota is exceeded, and how much its last recount has missed of the objects that were new then."""
+
+    amount: int
+    missed: int
 
 
 def list_finalizers(version: Version) -> list[str]:
@@ -142,6 +150,13 @@ TOLERATED = _index(
         ("volumes_are_usable",),
         ALL_RELEASES,
         lambda _finding, code: code == ZONE_LABEL_IGNORED,
+    ),
+    Excuse(
+        RECOUNTED,
+        "a known race: the quota's controller has counted before it observed a new object (kubernetes#123434)",
+        ("quota_never_exceeded",),
+        ALL_RELEASES,
+        lambda _finding, excess: excess.amount <= excess.missed,
     ),
     Excuse(MUTATED, "a webhook has changed a right request", (), ALL_RELEASES, lambda _finding, webhooks: bool(webhooks)),
 )

@@ -19,8 +19,9 @@ MAX_CITED_OBJECTS = 5
 
 @dataclass(slots=True)
 class Claim:
-    """What an object uses at least, in all its versions up to this one."""
+    """What an object uses at least, in all its versions from `since` up to `version`."""
 
+    since: Version
     version: Version
     amounts: Amounts
 
@@ -36,7 +37,7 @@ class Ledger:
         """Set what an object uses from this version on."""
         if version.life in self.claims:
             self.remove(version.life)
-        self.claims[version.life] = Claim(version, amounts)
+        self.claims[version.life] = Claim(version, version, amounts)
         totals = self.totals
         for resource, amount in amounts.items():
             totals[resource] = totals.get(resource, 0) + amount

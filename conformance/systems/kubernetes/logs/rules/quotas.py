@@ -3,6 +3,9 @@
 It checks both the quota's own status.used, and a recount of the namespace's objects in a ledger (ledger.py). The logs may lack
 a deletion, so an excess in the recount is a violation only once they prove that the objects and the limit have existed
 together.
+
+Admission adds each new object to status.used, and the controller replaces that with a count from its cache. An excess is excused
+up to the amount that this count has missed of new objects (docs/findings/quota-recount.md).
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ from functools import lru_cache
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     TERMINAL,
     Object,
@@ -26,12 +30,17 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     qualify_resource,
 )
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LAG_S
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RECOUNTED, Excess, match_hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, add_amounts, format_amount, parse_amounts
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 ID = "quota_never_exceeded"
+CONTROLLER = "resourcequota-controller"
+ADMISSION_LAG_S = 1.0
+"""Admission reads quotas from a cache in the API server, so it may ignore a new limit for so long."""
 COUNTED = frozenset({"configmaps", "persistentvolumeclaims", "replicationcontrollers", "resourcequotas", "secrets", "services"})
 """A quota may limit the number of these under their plain name, without `count/`."""
 
@@ -45,6 +54,8 @@ class _Account:
     limits: Amounts
     scopes: tuple[ScopeRequirement, ...]
     ledger: Ledger = field(default_factory=Ledger)
+    counted: Version | None = None
+    """The last recount. If that may precede the logs, their first version of the quota stands in for it."""
 
 
 class Quotas(Rule):
@@ -76,7 +87,10 @@ class Quotas(Rule):
         account = self._accounts[namespace].get(version.life)
         if account is not None and account.limits == limits:
             account.latest = version
-            if known is not None and isinstance(known.object, Quota):
+            if _is_recount(version):
+                # It only reports an excess, which is checked where it arises.
+                account.counted = version
+            elif known is not None and isinstance(known.object, Quota):
                 self._check_status(
                     version, parse_amounts(quota.status.used), known, parse_amounts(known.object.status.used), limits
                 )
@@ -84,6 +98,8 @@ class Quotas(Rule):
         selector = quota.spec.scope_selector
         scopes = (*map(ScopeRequirement, quota.spec.scopes or ()), *((selector and selector.match_expressions) or ()))
         account = self._accounts[namespace][version.life] = _Account(version, version, limits, scopes)
+        if _is_recount(version) or (known is None and version.change != facts.ADDED):
+            account.counted = version
         for resource in list(self.history.latest):
             for existing in self.history.iter_live(resource, namespace):
                 if used := _compute_usage(existing, account):
@@ -120,25 +136,74 @@ class Quotas(Rule):
 
     def _check(self, account: _Account, version: Version, added: Amounts) -> None:
         since = account.since
-        limits = account.limits
-        ledger = account.ledger
         if version.write and since.write and since.write.is_new and version.write.began < since.write.ended:
             return  # it was admitted before the limit was set
         self.checked(ID)
-        for resource in ledger.find_exceeded(added, limits):
-            total = ledger.totals[resource]
-            proven = ledger.make_proven_sum(self.history, resource, version.at)
+        for resource in account.ledger.find_exceeded(added, account.limits):
+            self._report(account, version, resource)
+
+    def _report(self, account: _Account, version: Version, resource: str) -> None:
+        quota = account.since
+        limit = account.limits[resource]
+        total = account.ledger.totals[resource]
+        usage = f"{format_amount(total)} {resource} are used of {format_amount(limit)}"
+        reason = f"{version.what} exceeds quota {quota.life.name}: {usage}"
+        evidence = [
+            (quota.place, f"the limit is {format_amount(limit)} {resource}"),
+            *account.ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts"),
+        ]
+        excess = Excess(total - limit, _sum_missed(account, resource))
+        finding = match_hazards(make_finding(ID, version.life, reason, *evidence), excess, RECOUNTED)
+        if not finding.excuse:
+            proven = account.ledger.make_proven_sum(self.history, resource, version.at)
             self.findings.report_suspicion(
                 ID,
                 version.life,
-                f"{version.what} exceeds quota {since.life.name}: "
-                f"{format_amount(total)} {resource} are used of {format_amount(limits[resource])}",
-                (since.place, f"the limit is {format_amount(limits[resource])} {resource}"),
-                *ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts"),
-                is_proven=lambda: proven() > limits[resource] and self.history.has_outlasted(account.latest, version.at),  # noqa: B023 - the loop ends here
+                reason,
+                *evidence,
+                is_proven=lambda: proven() > limit and self.history.has_outlasted(account.latest, version.at),
                 lacks=f"recorded watch of {version.life.resource} and resourcequotas",
             )
-            return
+        elif account.counted and not _is_recount(account.counted):
+            self.findings.obstacles.setdefault(ID, f"the logs lack the last recount, which may explain that {reason}")
+        else:
+            self.findings.add(finding)
+
+
+def _is_recount(quota: Version) -> bool:
+    return quota.write is not None and quota.write.sender == CONTROLLER
+
+
+def _sum_missed(account: _Account, resource: str) -> int:
+    """Return how much of a resource the last count lacks, as far as the controller need not have observed its users."""
+    counted = account.counted
+    if counted is None or not isinstance(counted.object, Quota):
+        return 0
+    total = 0
+    recent = 0
+    for claim in account.ledger.claims.values():
+        if _is_admitted_after(claim.since, counted, ADMISSION_LAG_S if counted is account.since else 0):
+            continue
+        total += claim.amounts.get(resource, 0)
+        if not _is_observed_by(claim.since, counted):
+            recent += claim.amounts.get(resource, 0)
+    return min(recent, total - parse_amounts(counted.object.status.used).get(resource, 0))
+
+
+def _is_admitted_after(version: Version, quota: Version, lag_s: float) -> bool:
+    """Whether admission must have added a new object to the usage in a version of a quota."""
+    if version.change != facts.ADDED:
+        return False
+    if version.write and quota.write:
+        return version.write.began > quota.write.ended + lag_s
+    return version.at > quota.at
+
+
+def _is_observed_by(version: Version, quota: Version) -> bool:
+    """Whether a recount must have had an object in its cache."""
+    if version.write is None or quota.write is None:
+        return False
+    return _is_recount(quota) and version.write.ended < quota.write.began - LAG_S
 
 
 def _get_namespace(life: Life) -> str:

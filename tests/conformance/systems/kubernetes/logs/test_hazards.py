@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import volumes_are
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
 from tests.conformance.systems.kubernetes.logs import test_webhooks as webhooks
+from tests.conformance.systems.kubernetes.logs.cluster_logs import STEP_S, quota_status
 from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, Races, check
 from tests.conformance.systems.kubernetes.logs.test_api_servers import find_last
 
@@ -116,7 +117,31 @@ def bind_in_another_zone(fits):
     return controllers.check(controllers.ended(logs), rules=[volumes_are_usable])
 
 
+def exceed_quota(age_s=2, counted=1, admitted="c"):
+    """Return logs in which a quota of two pods is recounted some time after the second one, and further pods follow."""
+    recounter = "system:serviceaccount:kube-system:resourcequota-controller"
+    logs = controllers.cluster("a")
+    logs.write("admin", "resourcequotas", "team/q", status=quota_status(1))
+    logs.write("system:apiserver", "resourcequotas", "team/q", status=quota_status(2))
+    logs.write("admin", "pods", "team/b", spec=controllers.SPEC, status={})
+    logs.now += age_s - STEP_S
+    logs.write(recounter, "resourcequotas", "team/q", status=quota_status(counted))
+    for name in "ab":
+        logs.write("kubelet", "pods", f"team/{name}", spec=controllers.SPEC, status={"phase": "Running"})
+    logs.write("system:apiserver", "resourcequotas", "team/q", status=quota_status(2))
+    for name in admitted:
+        logs.now += 0.5 - STEP_S
+        logs.write("admin", "pods", f"team/{name}", spec=controllers.SPEC, status={})
+    logs.write(recounter, "resourcequotas", "team/q", status=quota_status(2 + len(admitted)))
+    return controllers.ended(logs)
+
+
+def miss_pod(fits):
+    return controllers.check(exceed_quota(age_s=2 if fits else 20))
+
+
 CASES = {
+    hazards.RECOUNTED: (miss_pod, "quota_never_exceeded", "violated"),
     hazards.ZONE_LABEL_IGNORED: (bind_in_another_zone, "volumes_are_usable", "violated"),
     hazards.MUTATED: (surge_by_webhook, "surge_is_kept", "violated"),
     hazards.REMOVES_SUCCESSOR: (remove_successor, "removal_is_requested", "violated"),
@@ -155,3 +180,15 @@ def test_a_former_leader_confuses_its_successor_only_about_what_it_has_written(n
     logs.now -= controllers.STEP_S - 1
     logs.write(controllers.CONTROLLER, "pods", "team/d", spec=controllers.SPEC)
     assert controllers.check(controllers.ended(logs)).properties.get("two_pods") == verdict
+
+
+@pytest.mark.parametrize("change", [{"counted": 2}, {"admitted": "cd"}])
+def test_a_recount_excuses_no_more_than_it_has_missed(change):
+    assert controllers.check(exceed_quota(**change)).properties["quota_never_exceeded"] == "violated"
+
+
+@pytest.mark.parametrize("start", range(3, 11))
+def test_a_log_that_starts_during_the_race_of_a_quota_is_not_violated(start):
+    logs = exceed_quota()
+    del logs.audit[:start]
+    assert not controllers.check(logs).violations
