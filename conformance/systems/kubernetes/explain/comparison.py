@@ -63,10 +63,18 @@ def compare_write(call: Call, wanted: Any, store: Store, ignored: frozenset[str]
     if call.method != "PATCH":
         logged = _select_effective(call, logged)
         wanted = _select_effective(call, wanted)
-    elif old := store.find_value(call.resource, call.key, call.began):
+    elif old := _find_patched(call, store):
         with suppress(UnknownEffect):
             logged, wanted = apply_patch(old, logged), apply_patch(old, wanted)
     yield from _compare((), logged, wanted, IGNORED | ignored)
+
+
+def _find_patched(patch: Call, store: Store) -> Object | None:
+    """Return the object of a patch, or its last state if it was removed before the patch arrived."""
+    if stored := store.find_value(patch.resource, patch.key, patch.began):
+        return stored
+    recent = store.list_recent(patch.resource, patch.key, patch.began - store.settings.longest_lag_s, patch.began)
+    return next((version.value for version in recent if version.value), None)
 
 
 def compare_stored(call: Call, store: Store) -> tuple[Difference, ...] | None:

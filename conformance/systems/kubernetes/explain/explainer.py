@@ -204,7 +204,8 @@ class Explainer:
                 earlier = [old for sync in syncs[max(0, kept - REMEMBERED) : kept] for old in sync]
                 began = calls[0].began
                 release = call.release or SUPPORTED[0]
-                since = _find_start(earlier, began) - lag_s if subject.has_stages else began - lag_s
+                decided = _find_start(earlier, began) if subject.has_stages else self._store.get_decision_time(calls[0])
+                since = decided - lag_s
                 cache = Cache(self._store, release, call.key.namespace, since, began + skew_s, subject.digests, subject.rereads)
                 if is_stalled:
                     cache.stalls = calls[0].stalls or {}

@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     make_stand_in,
 )
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.writes import SWEEP_PAUSE_S, SWEEPERS
 from kubeproof.impl.client.requests import (
     ENDPOINTS,
     NAMESPACES,
@@ -108,6 +109,7 @@ class Store:
                 if own:
                     self._logged.add(resource)
         self._unlogged.sort()
+        self._sweep_starts = _find_sweep_starts(calls)
         self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if self._shows_disturbance(call)]])
         self.has_kubelets = settings.is_complete or self._doubt_silent_nodes()
         """Whether the recording has any status of a pod from a kubelet."""
@@ -208,6 +210,10 @@ class Store:
         first = bisect_left(self.calls, call.began, key=attrgetter("ended"))
         return any(other is not call and other.method != "GET" and other.began < call.ended for other in self.calls[first:])
 
+    def get_decision_time(self, call: Call) -> float:
+        """Return the earliest time at which the sender of a write may have decided on it."""
+        return self._sweep_starts.get(call, call.began)
+
     def is_disturbed(self, time: float) -> bool:
         """Whether caches may have lagged more than usual at a time."""
         return _has_between(self._disturbances, time - self.settings.longest_lag_s, time + self.settings.lag_s)
@@ -296,6 +302,20 @@ class Store:
             for value in values:
                 built[value].append(key)
         return built
+
+
+def _find_sweep_starts(calls: Iterable[Call]) -> dict[Call, float]:
+    """Return, for each write of a pod by one of SWEEPERS, when the first write of its sweep began."""
+    starts: dict[Call, float] = {}
+    latest: dict[str, Call] = {}
+    for call in calls:
+        if call.sender in SWEEPERS and call.resource == PODS and call.method != "GET":
+            starts[call] = call.began
+            previous = latest.get(call.sender)
+            if previous and call.began <= previous.ended + SWEEP_PAUSE_S:
+                starts[call] = min(call.began, starts[previous])
+            latest[call.sender] = call
+    return starts
 
 
 def _guess_start(versions: list[Version]) -> None:

@@ -114,9 +114,8 @@ class World(Cache):
         settings = store.settings
         lag_s = settings.longest_lag_s if store.is_disturbed(until) else settings.lag_s
         release = call.release or SUPPORTED[0]
-        super().__init__(
-            store, release, call.key.namespace, until - lag_s, until + settings.skew_s, subject.digests, subject.rereads
-        )
+        since = store.get_decision_time(calls[0]) - lag_s
+        super().__init__(store, release, call.key.namespace, since, until + settings.skew_s, subject.digests, subject.rereads)
 
     def reset(self, omitted: frozenset[Omission], pending: list[Call], horizon: float = inf) -> None:
         super().reset(omitted, pending, horizon)

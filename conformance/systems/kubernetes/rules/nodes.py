@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     items,
     labels,
     name,
+    namespace,
     node_of,
     parse_epoch_seconds,
     taints,
@@ -54,6 +55,8 @@ LARGE = 4  # --large-cluster-size-threshold in scripts
 ENDED_MAX = 2  # --terminated-pod-gc-threshold in scripts
 PASS_S = 30
 """How long the node controller may act on an outdated health of a node: it updates the node's pods one by one."""
+SUCCESSOR_EVICTED = "eviction_hits_successor"
+"""The eviction was due for an earlier pod of the same name."""
 PREFIX = "node.kubernetes.io/"
 FAILURES = {f"{PREFIX}not-ready", f"{PREFIX}unreachable"}
 OUT_OF_SERVICE = f"{PREFIX}out-of-service"
@@ -226,8 +229,23 @@ def _compute_toleration_s(pod: Object, node: Object | None) -> float:
 def evicted_for_a_taint(write: Write, history: History) -> Check:
     """A pod is evicted only for a NoExecute taint of its node that it does not tolerate any longer. Otherwise a short failure
     of a node restarts its pods."""
-    node = node_of(write.value)
-    pods = history.list_cached_versions("pods", uid(write.value))
+    pod = write.value
+    result = _check_eviction(node_of(pod), history.list_cached_versions("pods", uid(pod)), history)
+    if isinstance(result, Mismatch):
+        for state in history.iter_recent_states("pods"):
+            earlier = state.get("pods", name(pod), namespace(pod))
+            if (
+                earlier
+                and uid(earlier) != uid(pod)
+                and node_of(earlier)
+                and _check_eviction(node_of(earlier), [earlier], history)
+            ):
+                return result._replace(code=SUCCESSOR_EVICTED)
+    return result
+
+
+def _check_eviction(node: str, pods: list[Object], history: History) -> Check:
+    """Expect that one of the versions of a pod no longer tolerates the taints of its node."""
     tolerated_s = min(
         _compute_toleration_s(pod, state.get("nodes", node)) for state in history.iter_fresh_states("nodes") for pod in pods
     )

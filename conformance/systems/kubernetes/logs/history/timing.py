@@ -4,10 +4,12 @@ The history gives each write one moment, and assumes that caches have it after t
 writes. But before tallies.py believes that one breaks a rule, it asks here what the durations of requests leave open:
 
 - A controller reads its cache once for a whole sync, and a slow webhook stretches that sync far beyond the lag.
+- The pods of a node are evicted or collected in one sweep, which the rate limit stretches in the same way.
 - A slow write may be stored only at its end, so caches get it later.
 - A write without a resourceVersion is added at its start. While it is in flight, it may not have happened yet.
 
-Only the requests for objects that the rule has read count, so nothing that happens elsewhere in the cluster hides a violation.
+Apart from sweeps, only the requests for objects that the rule has read count, so nothing that happens elsewhere in the cluster
+hides a violation.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import OF, Version, iter_version_chain
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SWEEP_PAUSE_S, SWEEPERS, WORKLOADS, Write
 
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
@@ -37,6 +39,10 @@ class _Timed(Struct, gc=False):
     request: Request | None
 
 
+def _is_swept(write: Write) -> bool:
+    return write.actor in SWEEPERS and write.kind == "pods"
+
+
 class Timing:
     """Adds writes to a history, remembers their requests, and moves the window of the states that caches may have."""
 
@@ -45,12 +51,19 @@ class Timing:
         self._timed = {0: _Timed(-inf, 0, None)}
         """By the number of each state that the history has, the write that has led to it."""
         self._oldest = 0
+        self._sweeps: dict[str, tuple[float, float]] = {}
+        """By actor, when its latest sweep has begun and ended."""
 
     def add(self, write: Write, request: Request | None = None) -> Version:
         """Append a write to the history."""
         version = self._history.add(write)
         revision = write.revision or self._timed[version.number - 1].revision
         self._timed[version.number] = _Timed(write.time, revision, request)
+        if request and _is_swept(write):
+            began, ended = self._sweeps.get(write.actor, (-inf, -inf))
+            if request.began > ended + SWEEP_PAUSE_S:
+                began = request.began
+            self._sweeps[write.actor] = began, max(ended, request.ended)
         return version
 
     def get_revision(self, number: int) -> int:
@@ -81,6 +94,9 @@ class Timing:
         """
         request = self.get_request()
         start = min(request.began, write.time) if request else write.time
+        if request and _is_swept(write):
+            began, _ = self._sweeps[write.actor]
+            return min(start, began)
         kind = WORKLOADS.get(write.actor)
         if kind is None:
             return start

@@ -53,6 +53,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
+from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
 from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED, only_own_pods_are_bound
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
@@ -202,7 +203,7 @@ class Controllers(of_logs.Rule):
         involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
         handover = Handover(involved, self._list_former_leaders(suspect))
         finding = match_former_leader(make_finding(rule.id, suspect, suspect.sentence, (suspect.place, "this write")), handover)
-        known = match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, ZONE_LABEL_IGNORED)
+        known = match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED)
         if finding.excuse:
             self.findings.add(finding)
             self.excused.append(finding)

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
 from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED
 
 REMOVES_SUCCESSOR = "last_finalizer_removes_successor"
@@ -157,6 +158,13 @@ TOLERATED = _index(
         ("quota_never_exceeded",),
         ALL_RELEASES,
         lambda _finding, excess: excess.amount <= excess.missed,
+    ),
+    Excuse(
+        SUCCESSOR_EVICTED,
+        "a known race: a taint evicts a pod by its name, and so hits a successor that was created meanwhile",
+        ("evicted_for_a_taint",),
+        ALL_RELEASES,
+        lambda _finding, code: code == SUCCESSOR_EVICTED,
     ),
     Excuse(MUTATED, "a webhook has changed a right request", (), ALL_RELEASES, lambda _finding, webhooks: bool(webhooks)),
 )

@@ -11,11 +11,13 @@ from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.rules.nodes import evicted_for_a_taint
 from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 CONTROLLER, BINDER = "system:serviceaccount:kube-system:pod-maker", "system:kube-scheduler"
+EVICTOR = "system:serviceaccount:kube-system:node-controller"
 AUDIT, WATCHES, ETCD = "audit.log", "watches.ndjson", "etcd.ndjson"
 SOURCES = [(AUDIT,), (AUDIT, WATCHES), (AUDIT, ETCD), (AUDIT, WATCHES, ETCD)]
 SPEC = pod_spec("1m", schedulerName="default-scheduler")
@@ -90,6 +92,24 @@ def test_a_binding_is_checked_although_its_response_has_no_version(files, disk, 
     logs.write("admin", "nodes", "/b", metadata={"labels": {"disk": disk}})
     logs.bind(BINDER, "team/a", "b")
     assert verdict(ended(logs), fast_disks, files) == expected
+
+
+def taint_pods(*names):
+    logs = cluster()
+    logs.write("admin", "nodes", "/b", spec={"taints": [{"key": "broken", "effect": "NoExecute"}]})
+    for name in names:
+        logs.write("admin", "pods", f"team/{name}", spec=SPEC | {"nodeName": "b"}, status={})
+    return logs
+
+
+@pytest.mark.parametrize(("pause_s", "expected"), [(2, "holds"), (8, "violated")])
+def test_a_sweep_of_evictions_may_outlast_its_taint(pause_s, expected):
+    logs = taint_pods(*"abcdef")
+    logs.write("admin", "nodes", "/b", spec={})
+    for name in "abcdef":
+        logs.now += (pause_s if name == "f" else 2) - STEP_S
+        logs.delete(EVICTOR, "pods", f"team/{name}")
+    assert verdict(ended(logs), evicted_for_a_taint, rules=[evicted_for_a_taint]) == expected
 
 
 def relabelled(seconds):

@@ -7,6 +7,7 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, TOLERATED
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
+from kubeproof.conformance.systems.kubernetes.rules.nodes import evicted_for_a_taint
 from kubeproof.conformance.systems.kubernetes.rules.placement import volumes_are_usable
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
@@ -140,7 +141,18 @@ def miss_pod(fits):
     return controllers.check(exceed_quota(age_s=2 if fits else 20))
 
 
+def evict_successor(fits):
+    logs = controllers.taint_pods("db")
+    logs.delete("admin", "pods", "team/db")
+    logs.now += (1.5 if fits else 20) - STEP_S
+    logs.write("admin", "pods", "team/db", spec=controllers.SPEC | {"nodeName": "a"}, status={})
+    logs.now += 1.5 - STEP_S
+    logs.delete(controllers.EVICTOR, "pods", "team/db")
+    return controllers.check(controllers.ended(logs), rules=[evicted_for_a_taint])
+
+
 CASES = {
+    hazards.SUCCESSOR_EVICTED: (evict_successor, "evicted_for_a_taint", "violated"),
     hazards.RECOUNTED: (miss_pod, "quota_never_exceeded", "violated"),
     hazards.ZONE_LABEL_IGNORED: (bind_in_another_zone, "volumes_are_usable", "violated"),
     hazards.MUTATED: (surge_by_webhook, "surge_is_kept", "violated"),
