@@ -125,6 +125,12 @@ def is_active(pod: Object) -> bool:
     return not is_deleted(pod) and not has_ended(pod)
 
 
+def is_release_since(node: Object, release: tuple[int, int]) -> bool:
+    """Whether the control plane is of a release or a later one. It is assumed to be as old as a node's kubelet."""
+    version = re.match(r"v?(\d+)\.(\d+)", at(node, "status", "nodeInfo", "kubeletVersion") or "")
+    return version is None or (int(version[1]), int(version[2])) >= release
+
+
 def is_healthy(pod: Object | None) -> bool:
     """Whether a pod is ready, and is not being deleted."""
     return not is_deleted(pod) and has(pod, "Ready")

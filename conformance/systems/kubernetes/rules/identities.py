@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_available,
     is_deleted,
     is_healthy,
+    is_release_since,
     items,
     labels,
     list_claim_names,
@@ -221,7 +222,15 @@ def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: se
     # A controller without the feature gate MaxUnavailableStatefulSet ignores the limit.
     if not limit or len(unavailable) >= max(1, resolve_pod_limit(limit, len(wanted), rounds_up=False)):
         blocking |= unavailable.intersection(wanted if _is_ordered(stateful_set) else higher)
+    # Before 1.34, a Parallel update does not wait for minReadySeconds (stateful_set_control.go, isHealthy).
+    are_ready = all(is_healthy(pods.get(other)) and get_revision(pods[other]) in latest for other in blocking)
+    if blocking and are_ready and not _is_ordered(stateful_set) and not _are_nodes_since(history, (1, 34)):
+        return True
     return expect(not blocking, "no pod that the update must wait for", f"the ordinals {sorted(blocking)}", stateful_set)
+
+
+def _are_nodes_since(history: History, release: tuple[int, int]) -> bool:
+    return all(is_release_since(node, release) for node in history.objects.all("nodes"))
 
 
 @on_ordinal(reads=("statefulsets", REVISIONS, CLAIMS), source=PAGE + "#pod-identity")

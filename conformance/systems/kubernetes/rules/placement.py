@@ -10,7 +10,6 @@ state and in every cache that the scheduler could have had.
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial, reduce, wraps
@@ -37,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     has_ended,
     is_active,
     is_deleted,
+    is_release_since,
     is_sidecar,
     items,
     labels,
@@ -254,7 +254,7 @@ def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Che
         return None
     for other in cache.find_neighbours(pod, node):
         # Older schedulers overlook the host ports of sidecars.
-        if ports := find_shared_ports(pod, other, with_sidecars=_is_scheduler_since(node, (1, 34))):
+        if ports := find_shared_ports(pod, other, with_sidecars=is_release_since(node, (1, 34))):
             return Mismatch(f"a node with the host port {ports[0]} free", f"{name(node)}, where {name(other)} has it")
     return True
 
@@ -464,7 +464,7 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
     if not any("csi" in volume["spec"] for volume in own):
         return None
     others = _find_volumes(cache.find_neighbours(pod, node), cache.objects)
-    if _is_scheduler_since(node, (1, 32)):  # Older ones do not read VolumeAttachments.
+    if is_release_since(node, (1, 32)):  # Older ones do not read VolumeAttachments.
         attached = [
             at(attachment, "spec", "source", "persistentVolumeName")
             for attachment in cache.objects.list_on_node(ATTACHMENTS, name(node))
@@ -477,12 +477,6 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: SchedulerCache) ->
         if limit is not None and total > max(limit, len(before)):
             return Mismatch(f"at most {limit} volumes of {driver['name']}", total, node)
     return True
-
-
-def _is_scheduler_since(node: Object, release: tuple[int, int]) -> bool:
-    """Whether the scheduler is of a release or a later one. It is assumed to be as old as a node's kubelet."""
-    version = re.match(r"v?(\d+)\.(\d+)", at(node, "status", "nodeInfo", "kubeletVersion") or "")
-    return version is None or (int(version[1]), int(version[2])) >= release
 
 
 def _collect_volume_handles(volumes: Iterable[Object], driver: Object) -> set[str]:

@@ -240,6 +240,27 @@ def test_an_update_follows_its_strategy(cluster, strategy, ordinals, expected):
     assert violations[-1].get("ordinals_end_in_order") == expected
 
 
+@pytest.mark.parametrize(
+    ("version", "policy", "status", "is_kept"),
+    [
+        ("v1.31.4", "Parallel", READY, True),
+        ("v1.31.4", "Parallel", {}, False),
+        ("v1.31.4", "OrderedReady", READY, False),
+        ("v1.34.3", "Parallel", READY, False),
+    ],
+)
+def test_only_old_parallel_updates_ignore_min_ready_seconds(cluster, version, policy, status, is_kept):
+    strategy = {"rollingUpdate": {"partition": 0}}
+    web = begin_update(
+        cluster, "statefulsets", replicas=2, minReadySeconds=60, podManagementPolicy=policy, updateStrategy=strategy
+    )
+    old = cluster.put("pods", "web-0", web, of("old"), status=READY)
+    cluster.put("pods", "web-1", web, of("new"), status=status)
+    cluster.put("nodes", "a", status={"nodeInfo": {"kubeletVersion": version}})
+    cluster.settle()
+    assert ("ordinals_end_in_order" not in cluster.delete(STATEFUL, old)) is is_kept
+
+
 def test_a_member_may_have_other_claims_and_injected_containers(cluster):
     web = begin_update(cluster, "statefulsets", replicas=1)
     spec = {"hostname": "web-0", "containers": [{"image": "proxy"}], "volumes": [{"name": "scratch", "ephemeral": {}}]}
