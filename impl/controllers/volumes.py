@@ -13,14 +13,12 @@ from kubeproof.impl.controllers.pods import is_deleted
 
 
 def best_match(claim: Object, volumes: Iterable[Object], *, waits_for_pod: bool) -> Object | None:
-    """The volume that is reserved for a claim, else the one with the fewest access modes, of these the smallest.
+    """Of the volumes with the fewest access modes, return one that is reserved for a claim, or else the smallest (findByClaim).
 
     A claim that waits for its pod gets only what is reserved: the scheduler chooses.
     """
     suitable = [each for each in volumes if fits(claim, each)]
-    for each in suitable:
-        if is_for(each, claim):
-            return each
+    reserved = [volume for volume in suitable if is_for(volume, claim)]
     selector = selector_of(claim["spec"]["selector"]) if claim["spec"].get("selector") else None
     free = [
         each
@@ -31,7 +29,7 @@ def best_match(claim: Object, volumes: Iterable[Object], *, waits_for_pod: bool)
         and storage_class(each) == storage_class(claim)
         and (selector is None or selector.matches(labels_of(each)))
     ]
-    return min(free, key=lambda each: (len(each["spec"]["accessModes"]), _size(each)), default=None)
+    return min([*reserved, *sorted(free, key=_size)], key=lambda volume: len(volume["spec"]["accessModes"]), default=None)
 
 
 def fits(claim: Object, volume: Object) -> bool:

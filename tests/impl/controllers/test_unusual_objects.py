@@ -12,6 +12,7 @@ from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_M
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
 from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.controllers.volumes import best_match
 from tests.impl.controllers.bench import Bench, conditions, workload
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -80,3 +81,14 @@ def test_only_with_two_families_may_a_recycled_slice_be_created_again(other, is_
     bench.send("PUT", ENDPOINTS.path("default", "web"), web | {"subsets": [subset | {"ports": [{"port": 81}]}]})
     bench.settle()
     assert (bench.bodies("POST")[-1]["metadata"].get("name") == name) == is_created
+
+
+@pytest.mark.parametrize(("modes", "chosen"), [(["ReadWriteOnce"], "reserved"), (["ReadWriteOnce", "ReadWriteMany"], "free")])
+def test_fewer_access_modes_count_more_than_a_reservation(modes, chosen):
+    reference = {"namespace": "default", "name": "data", "uid": "1"}
+    specs = {
+        "free": {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}},
+        "reserved": {"accessModes": modes, "capacity": {"storage": "2Gi"}, "claimRef": reference},
+    }
+    volumes = [{"metadata": {"name": name}, "spec": spec, "status": {"phase": "Available"}} for name, spec in specs.items()]
+    assert best_match({"metadata": reference, "spec": CLAIM}, volumes, waits_for_pod=False)["metadata"]["name"] == chosen
