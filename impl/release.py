@@ -296,6 +296,11 @@ class Behaviour(Enum):
         "k8s.io/endpointslice, util/controller_utils.go, NewPortMapKey",
         is_in_mix=True,
     )
+    SLICES_OF_DELETED_SERVICES_REUSED = Row(
+        Release.V1_31,
+        "A Service that is being deleted gets no further EndpointSlice, but an outdated one is overwritten, not deleted.",
+        "k8s.io/endpointslice, reconciler.go, finalize",
+    )
     TERMINATING_PODS_EVICTED = Row(
         Release.V1_31,
         "A taint also evicts pods that are terminating already.",

@@ -29,11 +29,16 @@ Allocate = Callable[[Object], Object]
 
 
 def endpoint_slices(
-    options: Options, pick: Pick = first, allocate: Allocate = lambda _pod: {}, pick_slices: Pick = first
+    options: Options,
+    pick: Pick = first,
+    allocate: Allocate = lambda _pod: {},
+    pick_slices: Pick = first,
+    pick_families: Pick = first,
 ) -> Controller:
     """Return the controller for services that select pods.
 
     `pick` decides in which order new endpoints fill the slices, and `pick_slices` which slices are filled or reused.
+    `pick_families` orders IPv4 and IPv6.
     """
     watches = (
         Watched(SERVICES),
@@ -41,7 +46,7 @@ def endpoint_slices(
         Watched(ENDPOINT_SLICES, _service_of_slice),
         Watched(NODES, no_keys),
     )
-    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, allocate)
+    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, pick_families, allocate)
     return Controller("endpointslice-controller", watches, reconcile)
 
 
@@ -54,7 +59,15 @@ def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
 
 
 def _reconcile(
-    limit: int, pick: Pick, pick_slices: Pick, allocate: Allocate, view: View, known: frozenset[Key] | None, key: Key, _now: float
+    limit: int,
+    pick: Pick,
+    pick_slices: Pick,
+    pick_families: Pick,
+    allocate: Allocate,
+    view: View,
+    known: frozenset[Key] | None,
+    key: Key,
+    _now: float,
 ) -> Step:
     """`known` are the slices that the service had in the last step."""
     service = view.get(SERVICES, key)
@@ -78,7 +91,7 @@ def _reconcile(
         # service (k8s.io/endpointslice, util/endpointslice_tracker.go, StaleSlices).
         return Next(known)
     families = service["spec"].get("ipFamilies") or ["IPv4"]
-    for family in families:
+    for family in pick_families(families, len(families)):
         old = [each for each in pick_slices(own, len(own)) if each["addressType"] == family]
         yield from _write(view, service, _group(view, service, pods, family, allocate), old, family, limit, pick_slices)
     other = [each for each in own if each["addressType"] not in families]
@@ -110,9 +123,9 @@ def _write(view: View, service: Object, groups: Iterable[Group], old: list[Objec
         if len(old) == 1 and old == owned and _is_empty(old[0], empty):
             return None
         plan.new.append(empty)  # without endpoints, one slice without ports is left
-    if is_deleted(service):
+    if is_deleted(service) and not view.release.has(Behaviour.SLICES_OF_DELETED_SERVICES_REUSED):
         plan.new.clear()
-    yield from written(plan, service["metadata"]["namespace"], pick)
+    yield from written(plan, service["metadata"]["namespace"], pick, may_create=not is_deleted(service))
     return None
 
 

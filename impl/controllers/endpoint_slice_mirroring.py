@@ -56,7 +56,7 @@ def reconcile(view: View, _memory: None, key: Key, _now: float, pick: Pick = fir
         yield from written(Plan([], [], own), key.namespace)
         return
     plan = _recycle_wrongly(_plan(view.release, endpoints, own, pick), misname)
-    yield from written(plan._replace(new=[]) if is_deleted(endpoints) else plan, key.namespace, pick)
+    yield from written(plan, key.namespace, pick, may_create=not is_deleted(endpoints))
 
 
 def _plan(release: Release, endpoints: Object, old: list[Object], pick: Pick) -> Plan:

@@ -102,7 +102,7 @@ def _may_become(old: Object, new: Object) -> bool:
     return old["addressType"] == new["addressType"] and (owner["kind"] != "Service" or owner["uid"] in uids)
 
 
-def written(plan: Plan, namespace: str, pick: Pick = first) -> Work:
+def written(plan: Plan, namespace: str, pick: Pick = first, *, may_create: bool = True) -> Work:
     """Write the slices of a plan. One that is to go becomes a new one if that is possible, in the order of `pick`."""
     new = [*plan.new]
     changed = [*plan.changed]
@@ -114,6 +114,8 @@ def written(plan: Plan, namespace: str, pick: Pick = first) -> Work:
             surplus.remove(each)
             # The new slice takes the name, and overwrites whichever version is stored (reconciler.go, finalize).
             changed.append(match | {"metadata": match["metadata"] | {"namespace": namespace, "name": each["metadata"]["name"]}})
+    if not may_create:
+        new.clear()
     for each in pick(new, len(new)):
         yield from created(ENDPOINT_SLICES.path(namespace), each)
     for each in pick(changed, len(changed)):

@@ -158,6 +158,18 @@ def resync_a_service_without_ports(release):
     return any(endpoint_slices(Flags()).reconcile(view, None, Key("default", "web"), 0))
 
 
+@experiment(Behaviour.SLICES_OF_DELETED_SERVICES_REUSED, having="PUT", lacking="DELETE")
+def relabel_a_deleted_service(release):
+    cluster = Managed(release)
+    cluster.create(requests.SERVICES, spec={"clusterIP": "None", "selector": WEB})
+    view = copy_view(cluster, release, requests.SERVICES, requests.ENDPOINT_SLICES)
+    key = Key("default", "web")
+    service = view.get(requests.SERVICES, key)
+    metadata = service["metadata"] | {"deletionTimestamp": "2026-01-01T00:00:00Z", "labels": {"tier": "front"}}
+    view.put(requests.SERVICES, key, service | {"metadata": metadata})
+    return next(endpoint_slices(Flags()).reconcile(view, None, key, 0)).method
+
+
 @experiment(Behaviour.TERMINATING_PODS_EVICTED, having=True, lacking=False)
 def taint_the_node_of_a_terminating_pod(release):
     view = View(release)

@@ -130,9 +130,12 @@ def _list_silences(versions: Sequence[Version], calls: Sequence[Call], until: fl
 
 
 def _is_backing_off(calls: Sequence[Call], time: float) -> bool:
-    """Whether one of the last writes has failed. The next attempt may then take many minutes."""
+    """Whether one of the last writes has failed. The next attempt may then take many minutes.
+
+    A conflict ends when the cache catches up, but a name may stay taken.
+    """
     count = bisect_left(calls, time, key=lambda call: call.began)
-    return any(call.code >= 400 and call.code != 409 for call in calls[max(0, count - 5) : count])
+    return any(call.code >= 400 and (call.code != 409 or call.method == "POST") for call in calls[max(0, count - 5) : count])
 
 
 def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable) -> Deviation | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import takewhile
 
@@ -11,14 +11,16 @@ from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import list_metadata
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.impl.client.controller import Change, Controller, Watched
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, Object
-from kubeproof.impl.client.view import Key, by_label
+from kubeproof.impl.client.view import Key, View, by_label
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.options import DEFAULT
-from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready, phase
+from kubeproof.impl.controllers.services import services_of_pod
 from kubeproof.impl.controllers.slices import SERVICE_NAME, ports_key
 
 
@@ -57,6 +59,15 @@ def _pick_updated(attempt: Attempt, slices: Sequence[Object], count: int) -> Seq
     return sorted(slices, key=rank)[:count]
 
 
+def _pick_family(attempt: Attempt, families: Sequence[str], count: int) -> Sequence[str]:
+    """Start with the family of the next write. The release takes them in the order of a map, and each fails by itself."""
+    if not attempt.calls:
+        return families[:count]
+    call = attempt.calls[0]
+    value = attempt.view.store.find_value(call.resource, call.key, call.began) or call.body
+    return sorted(families, key=lambda family: family != at(value, "addressType"))[:count]
+
+
 def _read_hints(attempt: Attempt, pod: Object) -> Object:
     """Return the hints that a pod has in the next write which lists it, or else in the cache."""
     cached = attempt.view.select(ENDPOINT_SLICES, by_label, (attempt.key.namespace, SERVICE_NAME, attempt.key.name))
@@ -69,7 +80,11 @@ def _read_hints(attempt: Attempt, pod: Object) -> Object:
 
 def _start_slices(attempt: Attempt) -> Steps:
     controller = endpoint_slices(
-        DEFAULT, partial(_pick_listed, attempt), partial(_read_hints, attempt), partial(_pick_updated, attempt)
+        DEFAULT,
+        partial(_pick_listed, attempt),
+        partial(_read_hints, attempt),
+        partial(_pick_updated, attempt),
+        partial(_pick_family, attempt),
     )
     return attempt.reconcile(controller)
 
@@ -102,6 +117,19 @@ def _digest_endpoint(pod: Object) -> object:
     return pod["metadata"]["uid"], labels_of(pod), status["podIP"], status.get("podIPs"), is_ready(pod), is_deleted(pod)
 
 
+def _list_woken_services(view: View, change: Change) -> Iterable[Key]:
+    """Return the Services that a change of a pod wakes in the release, which ignores the phase (podEndpointsChanged)."""
+    old = change.old
+    if old and change.new and not is_deleted(old):
+        change = change._replace(old=old | {"status": old["status"] | {"phase": phase(change.new)}})
+    return services_of_pod(view, change)
+
+
+def _ignore_phases(controller: Controller) -> Controller:
+    others = [watched for watched in controller.watches if watched.resource != PODS]
+    return controller._replace(watches=(*others, Watched(PODS, _list_woken_services)))
+
+
 def _doubt_size(call: Call) -> str:
     endpoints = call.body.get("endpoints") if isinstance(call.body, dict) else None
     is_large = isinstance(endpoints, list) and len(endpoints) > DEFAULT.max_endpoints_per_slice
@@ -115,13 +143,13 @@ OF_SERVICES = (
         _find_service_keys,
         digests={PODS: _digest_endpoint, NODES: lambda node: [labels_of(node).get(ZONE)]},
         doubt=_doubt_size,
-        watcher=endpoint_slices(DEFAULT),
+        watcher=_ignore_phases(endpoint_slices(DEFAULT)),
     ),
     Subject(
         ENDPOINTS_OF_SERVICES.name,
         lambda attempt: attempt.reconcile(ENDPOINTS_OF_SERVICES),
         digests={PODS: _digest_endpoint},
-        watcher=ENDPOINTS_OF_SERVICES,
+        watcher=_ignore_phases(ENDPOINTS_OF_SERVICES),
     ),
     Subject(
         ENDPOINT_SLICE_MIRRORING.name,

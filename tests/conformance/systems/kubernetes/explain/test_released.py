@@ -42,9 +42,18 @@ def test_a_release_holds(release):
         pytest.param("evicted-again", "taint-eviction-controller", id="a mark of an older generation stays"),
         pytest.param("throttled-eviction", "taint-eviction-controller", id="a deletion comes 15 s after its mark"),
         pytest.param("overdue-pod", "resourcequota-controller", id="a pod ceases to count in the second of its deadline"),
+        pytest.param("evicted-too-late", "taint-eviction-controller", id="a pod is removed between the read and the mark"),
+        pytest.param("unready-pod-ends", "endpointslice-controller", id="the end of an unready pod starts no sync"),
+        pytest.param("slice-name-taken", "endpointslicemirroring-controller", id="failed creations back off"),
     ],
 )
 def test_all_writes_of_a_controller_are_explained(release, controller):
     counts = check_release(release).details.writes[controller]
     assert counts.explained > 0
     assert (counts.unexplained, counts.undecided, counts.missing) == (0, 0, 0)
+
+
+def test_the_race_of_a_quota_is_named():
+    result = check_release("quota-recount")
+    assert result.verdict is Verdict.HOLDS
+    assert "kubernetes#123434" in result.message

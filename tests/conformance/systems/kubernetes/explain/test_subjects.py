@@ -176,3 +176,14 @@ def test_any_surplus_slice_may_be_reused(is_reversed):
     for controller in controllers:
         assert [call.method for call in calls if call.sender == controller.name] == ["POST", "POST", "PUT", "DELETE"]
         assert explain(controller.name, calls).deviations == []
+
+
+def test_either_family_may_get_its_slice_first():
+    controller = endpoint_slices(Options())
+    actions = [create(SERVICES, "web", spec={"selector": {"app": "web"}, "ports": [{"port": 80}]}), Converge(1)]
+    calls = deepcopy(record_calls(Script((), [ACCOUNT], actions, [controller])))
+    for call in calls:
+        if call.resource == SERVICES:
+            call.response["spec"]["ipFamilies"] = ["IPv6", "IPv4"]
+    account = explain(controller.name, calls)
+    assert account.counts[controller.name, Status.EXPLAINED] == 1
