@@ -90,21 +90,22 @@ def _awaits_pods(variant: State | Stage, call: Call, _cache: Cache) -> bool:
 
 
 def _awaits_counted_pods(variant: State | Stage, call: Call, cache: Cache) -> bool:
-    """DaemonSets and Jobs only count the deletions that they expect, so the removal of any of their pods satisfies one."""
-    return _awaits_pods(variant, call, cache) and not (call.method == "DELETE" and _has_lost_sibling(call, cache))
+    """DaemonSets and Jobs only count the deletions that they expect, and take any change of a terminating pod for one."""
+    return _awaits_pods(variant, call, cache) and not (call.method == "DELETE" and _may_be_miscounted(call, cache))
 
 
-def _has_lost_sibling(deletion: Call, cache: Cache) -> bool:
-    """Whether another client has removed a pod of the same owner between a deletion and a sync."""
+def _may_be_miscounted(deletion: Call, cache: Cache) -> bool:
+    """Whether the watch may have delivered an unexpected change of a terminating sibling while a deletion was expected."""
     store = cache.store
     pod = store.find_value(PODS, deletion.key, deletion.began)
     if pod is None or deletion.ended < cache.since:
         return False
-    for key in store.select_keys(PODS, by_controller, controller_of(pod), deletion.began, cache.until):
-        last = store.list_versions(PODS, key)[-1]
-        is_removed = last.value is None and deletion.began < last.ended and last.began < cache.until
-        if is_removed and key != deletion.key and last.call.sender != deletion.sender:
-            return True
+    since = deletion.began - store.settings.lag_s
+    for key in store.select_keys(PODS, by_controller, controller_of(pod), since, deletion.ended):
+        for version in store.list_recent(PODS, key, since, deletion.ended):
+            is_unexpected = version.value is None or (is_deleted(version.value) and version.call.sender != deletion.sender)
+            if is_unexpected and key != deletion.key and version.ended >= since:
+                return True
     return False
 
 
