@@ -13,12 +13,14 @@ from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, patch
-from kubeproof.impl.client.requests import ENDPOINTS, PODS, SERVICES
+from kubeproof.impl.client.requests import ENDPOINTS, NODES, PODS, SERVICES
 from kubeproof.impl.cloud import Cloud, cloud_controllers
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers import Options, all_controllers
+from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
+from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_calls, record_script
 
@@ -187,3 +189,17 @@ def test_either_family_may_get_its_slice_first():
             call.response["spec"]["ipFamilies"] = ["IPv6", "IPv4"]
     account = explain(controller.name, calls)
     assert account.counts[controller.name, Status.EXPLAINED] == 1
+
+
+@pytest.mark.parametrize(("pause_s", "is_explained"), [(3, True), (8, False)])
+def test_a_sweep_of_evictions_may_outlast_its_taint(pause_s, is_explained):
+    setup = [ACCOUNT, node("a"), *[pod(name, {}, nodeName="a") for name in "pqrs"]]
+    actions = [patch(NODES, "a", spec={"taints": [{"key": "broken", "effect": "NoExecute"}]}), Converge(1)]
+    calls = deepcopy(record_calls(Script((), setup, actions, [taint_eviction(AS_RELEASED)])))
+    tainting = [call for call in calls if call.resource == NODES][-1]
+    removal = replace(tainting, body={}, method="DELETE", response=None, began=tainting.ended + 1, ended=tainting.ended + 1.1)
+    for number, call in enumerate(calls[calls.index(tainting) + 1 :], 1):
+        call.began += number * pause_s
+        call.ended += number * pause_s
+    calls.insert(calls.index(tainting) + 1, removal)
+    assert (explain("taint-eviction-controller", calls).deviations == []) is is_explained
