@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml,
 PROMPT = rb"(?:[^\s{\"'].{0,99})?[$#%>] ?"
 COMMAND = re.compile(
     rb"^(?:%b)?(?:kubectl|oc|k|helm|kustomize) \S.*$(?=\s*(?:apiVersion:|---|[{[]|No resources|\Z))" % PROMPT
-    + rb"|^(?!#)(?:%b)?(?:kubectl|oc|k) \S.*$|^%b\s*\Z|^```.*$" % (PROMPT, PROMPT)
+    + rb"|^(?!#)(?:%b)?(?:kubectl|oc|k) \S.*$|^(?![\w.-]+: )%b\s*\Z|^```.*$" % (PROMPT, PROMPT)
     + rb"|^No resources found.*$|^==== START logs for (?s:.*?)(?:==== END logs for .*$|\Z)",
     re.MULTILINE,
 )
