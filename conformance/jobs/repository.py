@@ -132,11 +132,13 @@ class Verification:
         from kubeproof.conformance.systems.kubernetes.inputs.checkouts import copy_base
         from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
-        copy, _ = resources.enter_context(copy_base(ref))
+        copy, gaps = resources.enter_context(copy_base(ref))
         former = [*list_manifests(self.project, copy, self.release)]
         with suppress(InvalidInput):
             former = [*list_manifests(read_project(copy) or self.project, copy, self.release)]
-        return Base(ref, copy, former, [*list_manifests(self.project, HERE, self.release)])
+        base = Base(ref, copy, former, [*list_manifests(self.project, HERE, self.release)])
+        base.gaps += gaps
+        return base
 
     def _check_manifests(self, base: Base | None) -> Iterator[Result]:
         """Yield a result for each event of each entry of `manifests`, and one for the comparison with the base."""

@@ -102,6 +102,18 @@ def test_the_action_fetches_the_base_of_a_shallow_clone_and_writes_a_summary(tmp
     assert (done.returncode, f"0 of 1 application changed since {base}" in summary.read_text()) == (0, True)
 
 
+def test_the_action_compares_a_push_of_several_commits_with_the_one_before(tmp_path, runner, monkeypatch):
+    assert "github.event.before" in ACTION["inputs"]["base"]["default"]
+    (tmp_path / "origin").mkdir()
+    monkeypatch.chdir(tmp_path / "origin")
+    for text in "abc":
+        commit({"README": text})
+    base = git("rev-parse", "HEAD~2").strip()
+    git("clone", "--depth=1", Path.cwd().as_uri(), "../clone")
+    run_step("base", "../clone", runner, BASE=base, TOKEN="none", GITHUB_SERVER_URL="https://example.invalid")
+    assert git("-C", "../clone", "merge-base", base, "HEAD").strip() == base
+
+
 def test_the_action_has_no_sarif_to_upload_without_results(tmp_path, runner):
     (runner / "kubeproof").symlink_to(sys.prefix)
     done, outputs = run_step("verify", tmp_path, runner, ARGUMENTS="", EVIDENCE=str(tmp_path))

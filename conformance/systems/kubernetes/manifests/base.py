@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.placeholders import fill_placeholders, needs_values, read_values
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, list_changed, report_unmatched, select_for
@@ -128,7 +129,9 @@ class Base:
                 self._unchanged.append(new)
                 continue
             self._changed.append(application.name)
-            if old is None:
+            if not application.files and needs_values((old or new).application):
+                versions.append(self._fill_placeholders(application, new, old, settings, limits))
+            elif old is None:
                 versions.append((application, None))
             elif is_whole or settings.node_size or settings.command or settings.kinds or application.chart:
                 versions.append((application, old.application))
@@ -184,6 +187,17 @@ class Base:
             yield f"removed: {name_some(removed)}"
         if self._undeployed:
             yield f"changed, but not deployed by Flux or Argo CD: {name_some(self._undeployed)}"
+
+    def _fill_placeholders(
+        self, application: Application, new: Rendering, old: Rendering | None, settings: Settings, limits: Limits
+    ) -> tuple[Application, Application | None]:
+        """Return both versions of a chart with the values that its base lacks, or that it lacks if it is new."""
+        if old is None:
+            return fill_placeholders(application, new.application, {}), None
+        with chdir(self.folder):
+            values = read_values(old.application.chart)
+            filled = render_application(fill_placeholders(old.application, old.application, {}), settings, limits)
+        return fill_placeholders(application, old.application, values), filled.application
 
     def _has_surfaced(self, application: Application, old: Rendering | None) -> bool:
         """Whether an unchanged chart or overlay is only now an application by itself, as when its owner is broken or removed."""

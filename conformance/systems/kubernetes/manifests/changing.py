@@ -37,6 +37,8 @@ NOT_PRUNED = {
     "kustomize.toolkit.fluxcd.io/prune": "disabled",
 }
 """The annotations that protect an object from pruning, each with a substring that its value must contain."""
+PRUNED_ON_REQUEST = {"argocd.argoproj.io/sync-options": "prune=confirm"}
+"""Such an object outlasts the sync. But unlike a protected one it is not meant to stay, and an installation lacks it."""
 WITH_IMMUTABLE_FIELDS = (
     *("configmaps", "secrets", "rolebindings", "clusterrolebindings", "ingressclasses", "endpointslices"),
     *("resourceclaims", "resourceclaimtemplates", "volumeattributesclasses"),
@@ -73,7 +75,7 @@ def is_pruned(deployed: Found) -> bool:
     """Whether an object is deleted if the new version lacks it. A dump has more than the release, so all of it stays."""
     if deployed.kind.name == "Job" and not deployed.is_saved:  # Even if it stays, it runs no more.
         return True
-    return not (deployed.is_saved or deployed.kind.name == "Node" or has_annotation(deployed.value, NOT_PRUNED))
+    return not (deployed.is_saved or deployed.kind.name == "Node" or _is_kept(deployed.value))
 
 
 def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], limits: Limits, release: Release) -> None:
@@ -186,20 +188,39 @@ def find_pruned(old: AppVersion, new: AppVersion) -> set[Ref]:
     pruned = {found.ref for found in old.objects if is_pruned(found)}
     for ref, manifest in old.unread.items():
         is_saved = not {"uid", "resourceVersion"}.isdisjoint(manifest.value["metadata"])
-        if not is_saved and not has_annotation(manifest.value, NOT_PRUNED):
+        if not is_saved and not _is_kept(manifest.value):
             pruned.update([ref, *find_made_secrets(ref, manifest.value)])
     pruned -= {*[found.ref for found in new.objects], *new.providers}
     return {ref for ref in pruned if not exists_everywhere(ref)}
 
 
+def _is_kept(value: Json) -> bool:
+    return has_annotation(value, NOT_PRUNED) or has_annotation(value, PRUNED_ON_REQUEST)
+
+
+def find_prunable(old: AppVersion, new: AppVersion) -> Iterator[Ref]:
+    """Yield the objects that the new version lacks, and that stay only until an administrator prunes them."""
+    for ref, manifests in old.providers.items():
+        # Argo CD may create a namespace by itself.
+        if ref in new.providers or ref.kind == "Namespace" or exists_everywhere(ref) or not ref.name:
+            continue
+        if any(
+            has_annotation(each.value, PRUNED_ON_REQUEST) and not has_annotation(each.value, NOT_PRUNED) for each in manifests
+        ):
+            yield ref
+
+
 def _find_missing(old: AppVersion, new: AppVersion) -> Iterator[Missing]:
     pruned = find_pruned(old, new)
+    prunable = {*find_prunable(old, new)}
     before = old.users
     for reference in before | new.users:
         target = reference.target
         if not reference.key:
             if target in pruned:
                 yield Missing(reference, f"the change removes {target}")
+            elif reference in new.users and target in prunable:
+                yield Missing(reference, f"the change removes {target}, which stays until it is pruned", is_left_behind=True)
         elif target in new.unread and reference.key not in read_keys(new.unread[target]):
             yield from _explain_key(reference, old.unread.get(target), new.unread[target], was_used=reference in before)
     yield from _find_claims_without_class(old, new, pruned)

@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import (
 )
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Overlay
 from kubeproof.conformance.systems.kubernetes.manifests.reading import NAMED_MAX
@@ -43,12 +44,13 @@ def discover(settings: Settings, limits: Limits, store: ChartStore, checkout: Ch
         patterns = [os.path.normpath(pattern) + ending for pattern in settings.exclude for ending in ("", "/*", " *")]
         return not any(fnmatchcase(os.path.normpath(name), pattern) for pattern in patterns)
 
+    deployer = Deployer("helm", waits=True) if settings.wait else None
     found = []
     for application in find_applications(settings.files, limits, settings.values):
         files = tuple(filter(is_wanted, application.files))
         names = [application.name, *application.chart.values] if application.chart else [application.name]
         if all(map(is_wanted, names)) and (files or application.chart or application.kustomization or settings.command):
-            found.append(replace(application, files=files, namespace=settings.namespace))
+            found.append(replace(application, files=files, namespace=settings.namespace, deployer=deployer))
     followed = _add_remote_parts(follow_owners(found, settings.files, limits, store, checkout))
     if deployed := [each for each in followed if is_wanted(each.name)]:
         return deployed

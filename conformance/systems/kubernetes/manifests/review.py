@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.changing import derive_change, describe_change, find_pruned
+from kubeproof.conformance.systems.kubernetes.manifests.changing import derive_change, describe_change, find_prunable, find_pruned
 from kubeproof.conformance.systems.kubernetes.manifests.fields.accounting import find_risks
 from kubeproof.conformance.systems.kubernetes.manifests.fields.gateways import find_unserved_routes
 from kubeproof.conformance.systems.kubernetes.manifests.fields.names import (
@@ -63,7 +63,11 @@ def review(
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
     pruned = find_pruned(old, new) if old else set()
     risks = [_soften_if_new(risk, old) for risk in (*find_risks(new, deployer), *find_unserved_routes(new))]
-    risks += [*resolution.risks, *find_rejections(old, new, deployer, decoder), *find_dead_ends(old, new, pruned, is_external)]
+    risks += [
+        *resolution.risks,
+        *find_rejections(old, new, deployer, decoder),
+        *find_dead_ends(old, new, {*pruned, *find_prunable(old or new, new)}, is_external),
+    ]
     if old and pruned:
         risks += find_broken_names(new, pruned, is_external)
         risks += find_pruned_claims(old, new, pruned)

@@ -34,6 +34,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     zones: Count | None = None
     node_size: str | None = None
     namespace: Text | None = None
+    wait: bool = False
     single_replicas: bool = False
     forbid: list[str] = []
     strict: bool = False

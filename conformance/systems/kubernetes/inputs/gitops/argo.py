@@ -195,8 +195,8 @@ def _spread_sync_options(build: Build, policy: _SyncPolicy) -> None:
     """Give each object the options that the Application has for all. By default, no sync prunes."""
     options = {"Force=true", "Prune=false"}.intersection(policy.sync_options)
     if not policy.automated.get("prune") or policy.automated.get("enabled") is False:
-        options.add("Prune=false")
-        build.assumptions.append("Argo CD prunes nothing, since the Application lacks automated.prune")
+        options.add("Prune=confirm")
+        build.assumptions.append("Argo CD prunes only on request, since the Application lacks automated.prune")
     if options:
         for position, manifest in enumerate(build.manifests):
             text = ",".join(sorted(options | read_words(manifest.value, SYNC_OPTIONS)))

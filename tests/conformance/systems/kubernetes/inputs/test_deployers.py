@@ -159,6 +159,7 @@ def test_a_release_waits_for_jobs(is_disabled):
 def test_helm_by_itself_waits_only_for_hooks():
     values = [yaml.safe_load(text) for text in (WEB, make_job(hook="post-install"))]
     assert [is_awaited(value, guess_deployer(values)) for value in values] == [False, True]
+    assert is_awaited(values[0], follow(PLAIN, wait=True)[0].deployer)
 
 
 @needs_helm
