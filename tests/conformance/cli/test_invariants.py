@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
+from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
 from tests.conformance.systems.kubernetes.manifests import builders as b
 
 pytestmark = pytest.mark.long
@@ -146,6 +147,14 @@ def test_an_application_without_workloads_is_bound_and_can_accept_an_offender():
     settings["metadata"]["annotations"] = {"kubeproof.io/accept": "rule: it is reloaded"}
     write({"web.yaml": dump(settings)})
     assert not find_offenders()
+
+
+def test_an_application_answers_for_the_budget_that_it_lends_to_another():
+    text = '{ applications = "policies", resources = "pdb", always = "has(object.spec.maxUnavailable)" }'
+    owners = {f"{name}.yaml": make_application(name) for name in ("web", "policies")}
+    commit(rule(text, "install") | owners | {"web/all.yaml": dump(web(2)), "policies/all.yaml": dump(BUDGET)})
+    write({"policies/all.yaml": dump(b.budget("web", minAvailable=1))})
+    assert find_offenders() == {"PodDisruptionBudget web"}
 
 
 def test_a_mistake_fails_the_change_that_makes_it():

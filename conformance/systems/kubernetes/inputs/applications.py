@@ -73,6 +73,8 @@ class Application:
     """Its objects besides those in `files`, if they have been rendered already."""
     neighbours: tuple[Manifest, ...] = ()
     """The objects of other applications in its cluster that bear on its pods."""
+    handed_over: tuple[Manifest, ...] = ()
+    """Its own objects that are not among its `manifests`, since they are checked with the pods of other applications."""
     cluster_services: tuple[Ref, ...] = ()
     """The Services of all rendered applications in its cluster."""
     error: InvalidInput | None = None

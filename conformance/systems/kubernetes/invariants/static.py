@@ -17,6 +17,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import LIMITS
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
@@ -61,6 +63,14 @@ def list_resources(invariants: Iterable[Invariant]) -> list[str]:
 def select_for(application: Application, invariants: Iterable[Invariant]) -> list[Invariant]:
     """Return the invariants whose `applications` include one."""
     return [each for each in invariants if any(_is_named(application, pattern) for pattern in each.applications or ["*"])]
+
+
+def list_handed_over(application: Application, invariants: Sequence[Invariant]) -> list[Manifest]:
+    """Return what an application hands over to others, and must still check: those may lack its invariants, or not exist."""
+    kinds = {
+        kind.name for each in invariants for kind in (*each.kinds, *each.subjects) if each.applications or kind.name in LIMITS
+    }
+    return [manifest for manifest in application.handed_over if manifest.value["kind"] in kinds]
 
 
 def _is_named(application: Application, pattern: str) -> bool:

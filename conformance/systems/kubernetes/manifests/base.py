@@ -34,7 +34,13 @@ from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.placeholders import fill_placeholders, needs_values, read_values
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, list_changed, report_unmatched, select_for
+from kubeproof.conformance.systems.kubernetes.invariants.static import (
+    Assessment,
+    list_changed,
+    list_handed_over,
+    report_unmatched,
+    select_for,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
@@ -114,10 +120,7 @@ class Base:
             if staying and not new.application.error:
                 new = render_application(application, settings, limits)
             is_same = old and old.content == new.content and not refusals
-            own = select_for(application, invariants)
-            if old and is_same:
-                own = list_changed(own, select_for(old.application, self.invariants))
-            assessment = self._assess(new, old, settings, own) if old and own else Assessment()
+            assessment = self._assess(new, old, settings, select_for(application, invariants))
             if is_same and assessment != Assessment():
                 is_same = False
                 if assessment and not assessment.searched:
@@ -142,14 +145,22 @@ class Base:
                 self._undeployed.append(name)
         return versions
 
-    def _assess(self, new: Rendering, old: Rendering, settings: Settings, invariants: Sequence[Invariant]) -> Assessment | None:
-        """Evaluate the invariants that need no search. Return None if that fails; the check of the application says why."""
-        former = select_for(old.application, self.invariants)
+    def _assess(
+        self, new: Rendering, old: Rendering | None, settings: Settings, invariants: list[Invariant]
+    ) -> Assessment | None:
+        """Evaluate the invariants whose result may have changed. Return None if that fails; the ordinary check says why."""
+        former = select_for(old.application, self.invariants) if old else invariants
+        handed = [[each.value for each in list_handed_over(side.application, invariants)] for side in (old or new, new)]
+        is_same = old and old.content == new.content and handed[0] == handed[1]
+        if is_same:
+            invariants = list_changed(invariants, former)
+        if not invariants:
+            return Assessment()
         try:
-            inputs = before = decode_rendered(new.application, settings, [*invariants, *former])
-            if new.content != old.content:
-                before = decode_rendered(old.application, settings, [*invariants, *former])
-            inputs = replace(inputs, old=before.objects, origins={**before.origins, **inputs.origins})
+            inputs = decode_rendered(new.application, settings, [*invariants, *former])
+            if old:
+                before = inputs if is_same else decode_rendered(old.application, settings, [*invariants, *former])
+                inputs = replace(inputs, old=before.objects, origins={**before.origins, **inputs.origins})
             self.assessed[new.application.name] = inputs = inputs.assess(invariants, former, settings.events)
         except InvalidInput:
             return None

@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, assess, list_resources
+from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, assess, list_handed_over, list_resources
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
@@ -273,13 +273,14 @@ def _find_lost(before: Expansion, old_decoder: Decoder, left_out: Sequence[LeftO
     return {ref for ref in added if ref in explored or (ref.namespace, ref.name) in replaced}
 
 
-def decode_rendered(application: Application, settings: Settings, invariants: Iterable[Invariant]) -> Inputs:
+def decode_rendered(application: Application, settings: Settings, invariants: Sequence[Invariant]) -> Inputs:
     """Return the objects of a rendered application without validating them, which is far cheaper. Raises InvalidInput."""
     if application.error:
         raise application.error
     namespace = application.namespace or settings.namespace
     decoder = Decoder((*DECISIVE, *list_resources(invariants)), is_strict=False, release=read_release(settings.release))
-    expansion = expand(decoder.decode_all(application.manifests or (), namespace), decoder, settings.kinds)
+    manifests = [*(application.manifests or ()), *list_handed_over(application, invariants)]
+    expansion = expand(decoder.decode_all(manifests, namespace), decoder, settings.kinds)
     objects = _assemble_version(
         add_hooks(expansion.objects, decoder, application.deployer or _assume_deployer(decoder), namespace)
     )

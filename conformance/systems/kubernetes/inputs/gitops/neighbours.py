@@ -56,9 +56,19 @@ def share_objects(applications: Sequence[Application]) -> list[Application]:
     shared = []
     for application, found in zip(applications, borrowed, strict=True):
         own = application.manifests
+        handed_over: tuple[Manifest, ...] = ()
         if own and not any(has_pods(manifest.value) for manifest in own):
+            handed_over = tuple(each for each in own if _refer(each, application) in lent or each.value["kind"] in LIMITS)
             own = tuple(each for each in own if _refer(each, application) not in lent and each.value["kind"] not in LIMITS)
-        shared.append(replace(application, manifests=own, neighbours=tuple(found.values()), cluster_services=tuple(services)))
+        shared.append(
+            replace(
+                application,
+                manifests=own,
+                handed_over=handed_over,
+                neighbours=tuple(found.values()),
+                cluster_services=tuple(services),
+            )
+        )
     return shared
 
 
