@@ -7,8 +7,10 @@ seem to leave the workloads alone.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import product
 
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings
@@ -38,6 +40,8 @@ BINDINGS = ("RoleBinding", "ClusterRoleBinding")
 ROUTES = ("Ingress", "HTTPRoute")
 ROUTING = ("Gateway", "ReferenceGrant", "DestinationRule")
 LENT = frozenset((*ROUTING, *GLOBAL, *NAMED, *LIMITS, *SCALERS, *SELECTING, *BINDINGS, *ROUTES))
+Index = dict[tuple[str, str], list[tuple[int, Ref]]]
+"""The objects of a namespace that bear only on pods with some label, and under "" all others, each with its position."""
 
 
 def share_objects(applications: Sequence[Application]) -> list[Application]:
@@ -50,7 +54,8 @@ def share_objects(applications: Sequence[Application]) -> list[Application]:
             is_relevant = ref.kind in LENT or any(find_made_secrets(ref, manifest.value))
             if is_relevant and not is_hook:
                 offered.setdefault(ref.namespace, {})[ref] = _mark(ref, manifest, application)
-    borrowed = [_find_neighbours(application, offered) for application in applications]
+    index = _index_by_label(offered)
+    borrowed = [_find_neighbours(application, offered, index) for application in applications]
     lent = {ref for found in borrowed for ref in found}
     services = [ref for objects in offered.values() for ref in objects if ref.kind == "Service"]
     shared = []
@@ -83,13 +88,30 @@ def _mark(ref: Ref, manifest: Manifest, lender: Application) -> Manifest:
     return Manifest(manifest.value | {"metadata": metadata}, replace(manifest.origin, lender=lender.name))
 
 
-def _find_neighbours(application: Application, offered: dict[str, dict[Ref, Manifest]]) -> dict[Ref, Manifest]:
+def _index_by_label(offered: dict[str, dict[Ref, Manifest]]) -> Index:
+    """Index each selecting object by the rarest label that it requires, so that not every workload has to try every selector."""
+    required = {ref: _list_required_labels(manifest) for objects in offered.values() for ref, manifest in objects.items()}
+    counts = Counter(label for labels in required.values() for label in labels)
+    index: Index = {}
+    for position, (ref, labels) in enumerate(required.items()):
+        index.setdefault((ref.namespace, min(labels, key=counts.__getitem__, default="")), []).append((position, ref))
+    return index
+
+
+def _list_required_labels(manifest: Manifest) -> list[str]:
+    labels = get_mapping(_get_selector(manifest), "matchLabels") if manifest.value["kind"] in SELECTING else {}
+    return [f"{key}={value}" for key, value in labels.items()]
+
+
+def _find_neighbours(application: Application, offered: dict[str, dict[Ref, Manifest]], index: Index) -> dict[Ref, Manifest]:
     own = {_refer(manifest, application): manifest for manifest in application.manifests or ()}
     users = [(ref, manifest) for ref, manifest in own.items() if has_pods(manifest.value)]
     reached = dict(users)
     for user_ref, user in users:  # The list grows, since a claim leads to its volume and that to its class.
         names = {user_ref.namespace, *list_names(user.value)}
-        for ref, manifest in (offered.get("", {}) | offered.get(user_ref.namespace, {})).items():
+        labels = ["", *[f"{key}={value}" for key, value in get_mapping(_get_template(user), "metadata", "labels").items()]]
+        for _, ref in sorted(entry for key in product(("", user_ref.namespace), labels) for entry in index.get(key, ())):
+            manifest = offered[ref.namespace][ref]
             if ref not in reached and _bears_on(own.get(ref, manifest), user, user_ref, names):
                 reached[ref] = own.get(ref, manifest)
                 if ref.kind in ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", *BINDINGS):
@@ -162,10 +184,14 @@ def _binds(binding: Manifest, user: Manifest, namespace: str) -> bool:
     )
 
 
-def _selects(manifest: Manifest, user: Manifest) -> bool:
-    template = _get_template(user)
+def _get_selector(manifest: Manifest) -> object:
     spec = get_mapping(manifest.value, "spec")
     selector = get_mapping(spec, "podSelector") if manifest.value["kind"] == "NetworkPolicy" else spec.get("selector")
     if manifest.value["kind"] == "Service":
         selector = {"matchLabels": selector} if selector else None
-    return bool(template) and read_label_selector(selector).matches(get_mapping(template, "metadata", "labels"))
+    return selector
+
+
+def _selects(manifest: Manifest, user: Manifest) -> bool:
+    template = _get_template(user)
+    return bool(template) and read_label_selector(_get_selector(manifest)).matches(get_mapping(template, "metadata", "labels"))
