@@ -92,7 +92,7 @@ class Traits:
 
     def collect_node_words(self, *, is_hard_only: bool) -> set[str] | None:
         """Return the label keys, values and names by which the group may tell nodes apart, or None if it may use anything."""
-        if any(MENTIONS_NODES.search(invariant.expression) for invariant in self._invariants):
+        if any(MENTIONS_NODES.search(f"{invariant.expression} {invariant.resources}") for invariant in self._invariants):
             return None
         rules: list[object] = [[*_list_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
         rules += [pod.node_name for pod in self._pods if self._names_nodes]
