@@ -66,9 +66,19 @@ def test_static_invariants_name_their_offender_and_add_no_state():
     offender = web(1, pod={"containers": [{"name": "main", "image": "web:latest"}]})
     offender["metadata"]["namespace"] = "prod-eu"
     write({"web.yaml": dump(b.workload("api", 2), offender)})
-    [plain], [result] = (kubeproof.manifests("web.yaml", events=["rollout"], invariants=given) for given in ({}, FIRST))
+    [plain], [result] = (
+        kubeproof.manifests("web.yaml", events=["rollout"], invariants=given, out="runs") for given in ({}, FIRST)
+    )
     assert result.message == "the invariant pinned is false for Deployment web, at main: pin the image"
     assert result.distinct == plain.distinct
+    assert invoke(f"replay {result.counterexample}")[0] == 0
+
+
+def test_equal_nodes_are_different_offenders():
+    write({"web.yaml": dump(web(1), *b.nodes(2))})
+    given = {"open": {"resources": "no", "always": "!object.spec.?unschedulable.orValue(false)"}}
+    [result] = kubeproof.manifests("web.yaml", events=["drain"], invariants=given, suggestions=False)
+    assert {violation["object"] for violation in result.violations} == {"Node n0", "Node n1"}
 
 
 def rule(text, event="rollout"):

@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, Re
 
 AUTOSCALER = "HorizontalPodAutoscaler"
 CREATORS = {"Job": "CronJob", "PersistentVolumeClaim": "StatefulSet"}
-"""The kinds whose objects are all in the manifests, unless these have another kind."""
+"""Only a search has the objects that these create. An invariant that also reads the creators has their templates instead."""
 
 
 @dataclass(slots=True)
@@ -38,6 +38,7 @@ class Assessment:
     former: tuple[Invariant, ...] | None = None
     """What the base has in place of those that are `searched`, if any of them is new or changed."""
     evaluated: list[Invariant] = field(default_factory=list)
+    objects: Sequence[Json] = field(default=(), compare=False)
     findings: list[Finding[Ref, Any]] = field(default_factory=list)
     inherited: set[Finding[Ref, Any]] = field(default_factory=set)
 
@@ -107,7 +108,7 @@ def assess(
     invariants: Sequence[Invariant], former: Sequence[Invariant], new: Sequence[Json], old: Sequence[Json], events: Sequence[str]
 ) -> Assessment:
     """Evaluate what needs no search, and compare it with the `former` invariants of the `old` objects. Raises InvalidInput."""
-    assessment = Assessment()
+    assessment = Assessment(objects=new)
     changed = list_changed(invariants, former)
     predecessors = [invariant for invariant in invariants if invariant not in changed]
     predecessors += [invariant for invariant in former if invariant.name in {other.name for other in changed}]
@@ -123,9 +124,9 @@ def assess(
             continue
         if needs_search and invariant.may_read("status") and "poddisruptionbudgets" in list_resources([invariant]):
             continue  # Their pods are in another application.
-        findings = _evaluate(invariant, new)
+        findings = evaluate(invariant, new)
         before = [other for other in predecessors if other.name == invariant.name and findings and old]
-        codes = [finding.code for other in before for finding in _evaluate(other, old)]
+        codes = [finding.code for other in before for finding in evaluate(other, old)]
         is_same = bool(codes) and invariant not in changed and _list_read(invariant, old) == _list_read(invariant, new)
         inherited = {each for each in findings if is_no_worse(each.code, codes) or (is_same and each.code in codes)}
         if not invariant.resources and not inherited.issuperset(findings):
@@ -153,13 +154,13 @@ def _covers(invariant: Invariant, objects: Sequence[Json]) -> bool:
 
 def _needs_search(invariant: Invariant, present: Collection[str], events: Sequence[str]) -> bool:
     kinds = [kind.name for kind in (*invariant.kinds, *invariant.subjects)]
-    if any(kind in ("Pod", "Node", "ReplicaSet") or CREATORS.get(kind) in present for kind in kinds):
+    if any(kind in ("Pod", "Node", "ReplicaSet") or CREATORS.get(kind) in {*present} - {*kinds} for kind in kinds):
         return True
     is_scaled = AUTOSCALER in present and any("scale" in event for event in (*events, *invariant.events))
     return invariant.reads_own_pods or invariant.may_read("status") or (is_scaled and invariant.may_read("replicas"))
 
 
-def _evaluate(invariant: Invariant, objects: Sequence[Json]) -> list[Finding[Ref, Any]]:
+def evaluate(invariant: Invariant, objects: Sequence[Json]) -> list[Finding[Ref, Any]]:
     """Return the offences of some objects. Like a search, it also starts from the fewest replicas that autoscalers leave."""
     findings = [*find_offences(invariant, _make_view(objects))]
     minimums = {find_scale_target(each): each["spec"].get("minReplicas") or 1 for each in objects if each["kind"] == AUTOSCALER}

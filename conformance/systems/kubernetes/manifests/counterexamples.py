@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.invariants.static import evaluate
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Target, Violation, get_target
@@ -72,6 +73,10 @@ def walk(
 
     Raises Diverged, InvalidInput and LimitReached.
     """
+    if not group and not keys:
+        offences = [offence for invariant in problem.invariants for offence in evaluate(invariant, problem.objects)]
+        fitting = [offence for offence in offences if get_target(offence)[:2] == (name, subject)]
+        return Counterexample.from_violation(event, fitting[0]) if fitting else None
     cluster = Cluster(problem)
     members = {Ref(*ref) for ref in group}
     if name in HAZARDS and not keys:

@@ -150,6 +150,11 @@ class Counterexample:
     webhooks: tuple[tuple[Ref, str], ...] = ()
     """The configuration and name of each webhook that no pod serves in the last state."""
 
+    @classmethod
+    def from_violation(cls, event: str, violation: Violation) -> Counterexample:
+        """Return the counterexample of an invariant that needs no search. It has no `group`."""
+        return cls(event, violation, (), (), Placement((), ()), ())
+
     @property
     def subject(self) -> Ref | None:
         """The object whose guarantee is broken."""

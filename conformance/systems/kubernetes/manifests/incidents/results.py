@@ -48,7 +48,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives imp
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome, Placement
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect
@@ -145,7 +145,7 @@ def _choose_events(problem: Problem, events: Sequence[str]) -> list[str]:
 
 def _add_assessment(outcome: Outcome, assessment: Assessment, inheritance: Inheritance) -> Outcome:
     """Add the invariants that need no search to an outcome, and record which of their violations are inherited."""
-    examples = [Counterexample(outcome.event, finding, (), (), Placement((), ()), ()) for finding in assessment.findings]
+    examples = [Counterexample.from_violation(outcome.event, finding) for finding in assessment.findings]
     for example in examples:
         inheritance.record(example.identity, is_inherited=example.violation in assessment.inherited)
     return outcome.add_checks([invariant.name for invariant in assessment.evaluated], examples)
@@ -223,11 +223,13 @@ class _Reporter:
     def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
         places = self._locate(counterexample)
         run = None
-        if self.out is not None and number <= RUNS_MAX and counterexample.group:
+        if self.out is not None and number <= RUNS_MAX:
             run = str(Path(self.out, self._name_run_file(counterexample)))
             with write_atomically(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
+                if not counterexample.group:
+                    problem = Problem(tuple(self.inputs.assessment.objects), None, tuple(self.inputs.assessment.evaluated))
                 runs.write(file, source, problem, counterexample, places)
         advice = (
             self.adviser.suggest(counterexample, self._format_location) if self.adviser and counterexample.group else Advice([])

@@ -153,7 +153,7 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
         (line, _convert(path, line, event.args, _StepArguments, "args").key) for line, event in recorded if event.action == STEP
     ]
     known = {make_ref(value) for values in objects.values() for value in values}
-    if not options.group or not known.issuperset(options.group):
+    if not (options.group or options.invariants) or not known.issuperset(options.group):
         raise InvalidInput(path, 1, "options: group: expected workloads that are among the objects of the Run")
     last = recorded[-1][0]
     try:
