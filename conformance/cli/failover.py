@@ -12,11 +12,13 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options, add_pairs_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.failover import list_clusters
+from kubeproof.conformance.jobs.failover import describe_cluster, list_clusters
 from kubeproof.conformance.jobs.job import split_job
 from kubeproof.conformance.report.outages import format_cluster
 from kubeproof.conformance.report.results import format_result
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.entries import FailoverEntry
 
@@ -28,24 +30,39 @@ from kubeproof.conformance.scenarios.entries import FailoverEntry
     "--seeds", type=click.IntRange(0, 1000), default=3, show_default=True, metavar="N", help="Simulate each failure N times."
 )
 @click.option("--release", metavar="VERSION", help="Your version of Kubernetes. Default: that of the files, or 1.36.")
+@click.option("--describe", is_flag=True, help="Only print what was understood, and from where, as a file for this command.")
 @add_engine_options
-def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | None, report: Report) -> int:
+def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | None, describe: bool, report: Report) -> int:
     """What each failure does to your control plane, and for how long.
 
     FILE describes its zones, etcd, endpoint, flags, workloads and limits; `kubeproof init --examples` writes one. Or give a dump
-    of the cluster, kubeadm's configuration and static pods. A limit holds only if a bound from the timers is within it.
+    of the cluster, and the files of kubeadm, Cluster API, k3s, RKE2, Talos, kube-vip, HAProxy, keepalived or etcdctl. A limit
+    holds only if a bound from the timers is within it.
 
     \b
     Examples:
       kubeproof failover examples/cluster.yaml
       kubectl get nodes,pods,deploy,sts,ds,pvc,pv,sc -A -o yaml | kubeproof failover - kubeadm.yaml
     """
+    entry = FailoverEntry([*files], faults == 2, seeds, release)
+    if describe:
+        return _describe(entry, report)
     results: list[Result] = []
-    for subject, check in list_clusters(FailoverEntry([*files], faults == 2, seeds, release)):
+    for subject, check in list_clusters(entry):
         limits = Limits(report.time_limit, report.memory_limit)
         own = [job.run(limits) for job in split_job("failover", subject, check, format_result)]
         results += map(report.print, own) if report.as_json else _print_cluster(own, report)
     return report.end(results)
+
+
+def _describe(entry: FailoverEntry, report: Report) -> int:
+    if report.as_json or report.files:
+        raise click.UsageError("--describe prints YAML and checks nothing: omit --json, --junit, --sarif and --report")
+    try:
+        click.echo("\n".join(describe_cluster(entry, Limits(report.time_limit, report.memory_limit))))
+    except LimitReached as limit:
+        return report.end([report.print(report_gap(" ".join(entry.files), "failover", Gap(GapKind.LIMIT, str(limit))))])
+    return 0
 
 
 def _print_cluster(results: Sequence[Result], report: Report) -> list[Result]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import glob
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -32,6 +33,7 @@ MANIFESTS = """\
 # An entry may also have exclude, values, nodes, zones, events and the other options of `kubeproof manifests`.
 manifests = [{ files = ["."] }]
 """
+BALANCER_FILE = re.compile(r"haproxy.*\.cfg|keepalived.*\.conf")
 EXAMPLES = Path(__file__).with_name("examples")
 """The inputs of the README."""
 
@@ -102,8 +104,13 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
         wrong_files.SCHEDULER_PLAN: "conform.scheduler.plans",
     }
     found: dict[str, list[str]] = {}
-    for path in map(str, read_tree(root, Limits()).files):
+    tree = read_tree(root, Limits())
+    for path in map(str, (*tree.files, *[file for file in tree.others if BALANCER_FILE.search(file.name)])):
         kind = wrong_files.recognise(path, Limits())
+        if kind is wrong_files.PLANE_PART:
+            # Nothing tells which of these files belong to one cluster.
+            advice = "to check it, name it under `from` in a description (`kubeproof help control-plane-files.md`)"
+            print_text([make_printable(f"{path} looks like {kind.noun}: {advice}")])
         if kind is None or kind not in keys:
             continue
         try:

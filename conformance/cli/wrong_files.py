@@ -26,6 +26,8 @@ from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_l
 
 TIME_LIMIT_S = 10
 START_BYTES = 1 << 20
+PLANE_WORDS = re.compile(r"[cC]ontrol_?[pP]lane|kube-vip|vrrp_|:6443|:2380|:9345|cluster-init|tls-san|-arg:|extraArgs|vip:|kops")
+"""Only a file with one of these is parsed, to see whether it configures a control plane."""
 
 
 class Kind(NamedTuple):
@@ -66,6 +68,7 @@ VALUES = Kind("the values of a chart", "try `kubeproof manifests CHART --values 
 AUDIT_POLICY = Kind("an audit policy", "no command reads it; `kubeproof check --audit-policy` prints one to compare it with")
 KIND_CLUSTER = Kind("a configuration of kind", "no command reads it; describe its nodes as in `kubeproof help failover.md`")
 CONTROL_PLANE = Kind("the description of a control plane", "try `kubeproof failover FILE`", ("failover",))
+PLANE_PART = Kind("the configuration of a control plane or its endpoint", "try `kubeproof failover FILE`", ("failover",))
 KUBECONFIG = Kind("a kubeconfig", "try `kubeproof record kubernetes --kubeconfig FILE --out DIR`")
 SCHEDULER = Kind(
     "a configuration of kube-scheduler",
@@ -171,12 +174,29 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
         return CHECKED_RUN if detect_format(path, limits) else RUN
     is_log = bool(record) and (name.endswith((".ndjson", ".jsonl", ".log")) or "\n" in text.strip() or "auditID" in record)
     if not is_log and (kind := _recognise_document(text)):
-        return kind
+        return PLANE_PART if kind in (MANIFESTS, PODS) and _configures_plane(path, text, limits) else kind
     if re.search(r"^----$", text, re.MULTILINE):
         return DATADRIVEN
     if detect_format(path, limits):
         return TRACE
+    if _configures_plane(path, text, limits):
+        return PLANE_PART
     return CUSTOM_LOG if is_log and record.keys().isdisjoint(("kubeproof", "apiVersion")) else None
+
+
+def _configures_plane(path: str, text: str, limits: Limits) -> bool:
+    """Whether a reader of `failover` takes a file that has no workloads."""
+    if not PLANE_WORDS.search(text):
+        return False
+    from kubeproof.conformance.failover.discovery import discover
+    from kubeproof.conformance.failover.readers.texts import Text
+    from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+
+    try:
+        facts = discover([Text(path, text)], limits)
+    except InvalidInput:
+        return False
+    return bool(facts.recognised) and not any(has_pods(manifest.value) for manifest in facts.objects)
 
 
 def _recognise_document(text: str) -> Kind | None:
@@ -190,7 +210,7 @@ def _recognise_document(text: str) -> Kind | None:
         return PLAN
     if "system" in keys:
         return SCENARIO
-    return CONTROL_PLANE if keys & {"zones", "failures", "stories", "workloads"} else None
+    return CONTROL_PLANE if keys & {"zones", "machines", "failures", "stories", "workloads"} else None
 
 
 def _recognise_objects(text: str) -> Kind | None:
@@ -208,7 +228,7 @@ def _recognise_objects(text: str) -> Kind | None:
     if kinds & {"Node", "NodeList"}:
         return DUMP
     if "ClusterConfiguration" in kinds:
-        return CONTROL_PLANE
+        return PLANE_PART
     if kinds == {"KubeSchedulerConfiguration"}:
         return SCHEDULER
     return KUBECONFIG if kinds == {"Config"} else MANIFESTS

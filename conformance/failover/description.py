@@ -15,6 +15,7 @@ Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]
 Duration = str | float
 Component = Literal["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"]
+Distribution = Literal["kubeadm", "k3s", "rke2", "talos"]
 
 
 class Zone(Struct, rename="kebab"):
@@ -23,6 +24,19 @@ class Zone(Struct, rename="kebab"):
     control_plane: Count = 0
     workers: Count = 0
     etcd: Count = 0
+
+
+class GivenMachine(Struct):
+    """A machine with its processes."""
+
+    runs: list[Component]
+    zone: str = ""
+    addresses: list[str] = []
+    unreachable: bool = False
+    down: dict[Literal[Component, "endpoint"], str] = {}
+    uses: dict[Component, list[str]] = {}
+    flags: dict[Component, dict[str, Any]] = {}
+    liveness: Duration | None = None
 
 
 class ExternalEtcd(Struct):
@@ -39,6 +53,7 @@ class Check(Struct):
     timeout: Duration | None = None
     failures: Positive | None = None
     successes: Positive = 1
+    sequential: bool = False
 
 
 class GivenElection(Struct, rename="kebab"):
@@ -101,14 +116,17 @@ class Description(Struct, rename="kebab"):
     """The whole file."""
 
     release: GivenRelease = None
+    distribution: Distribution | None = None
     sources: list[str] = field(default=[], name="from")
     zones: dict[str, Zone] = {}
+    machines: dict[str, GivenMachine] = {}
     node_size: str | None = None
     schedulable_control_plane: bool | None = None
     etcd: Literal["stacked", "managed"] | ExternalEtcd | None = None
     endpoint: EndpointKind | GivenEndpoint | None = None
     node_endpoint: EndpointKind | GivenEndpoint | None = None
     flags: dict[Component, dict[str, Any]] = {}
+    unread: dict[str, list[str]] = {}
     ignore: list[str] = []
     durations: dict[Literal["restart", "apiserver-start", "pod-start", "member-join", "liveness"], Duration] = {}
     fencing: Duration | None = None

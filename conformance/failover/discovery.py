@@ -1,218 +1,251 @@
-"""Collects what a dump, kubeadm's configuration and static pods say about a control plane."""
+"""Gives each file and document of the input to its reader, and accounts for those that have none.
+
+Kinds are recognised by content, since most of these files are called config.yaml. What no reader takes is a workload, is named as
+having no effect, or is a gap.
+"""
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
-from itertools import pairwise
-from math import inf
-from typing import Any
+from contextlib import suppress
+from dataclasses import replace
 
-from kubeproof.conformance.failover.description import Check, GivenEndpoint
-from kubeproof.conformance.failover.flags import ETCD_SERVERS, Flag, is_irrelevant, make_flag
-from kubeproof.conformance.failover.records import ETCD, KUBELET, SERVING
+from kubeproof.conformance.failover.readers import (
+    cluster_api,
+    dumps,
+    haproxy,
+    installers,
+    k3s,
+    keepalived,
+    kube_vip,
+    kubeadm,
+    members,
+    talos,
+)
+from kubeproof.conformance.failover.readers.facts import Facts, name_program
+from kubeproof.conformance.failover.readers.texts import Field, Text
+from kubeproof.conformance.failover.records import ETCD, SERVING, Source
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, read_manifests
-from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, SUFFIXES, Manifest, unpack_objects
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.versions import is_custom
 
-SECTIONS = {
-    API_SERVER: ("apiServer",),
-    CONTROLLER_MANAGER: ("controllerManager",),
-    SCHEDULER: ("scheduler",),
-    ETCD: ("etcd", "local"),
-}
-"""Where kubeadm's ClusterConfiguration has the flags of each component."""
+OBJECT = re.compile(r'^(?:- )?(?:apiVersion|kind|machine|cluster):|"apiVersion"', re.MULTILINE)
+"""A file with this is YAML, although it may hold a haproxy.cfg."""
+NO_CONFIGURATION = re.compile(r"\.(md|log|crt|key|pem|pub|csr|png|svg)$|(logs\.txt|LICENSE|README)$")
+"""The files of a folder that are not even opened."""
+NO_OBJECT = re.compile(r"v1alpha1$|(kubeadm|audit|\w+\.config)\.k8s\.io/")
+"""The documents of Talos and the configurations of components have kinds, but no API server takes them."""
 EMBEDDED = {"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet"}
 """The ConfigMaps in which kubeadm keeps configurations, with their keys."""
-SCHEDULER_FLAGS = {
-    ("leaderElection", "leaderElect"): "leader-elect",
-    ("leaderElection", "leaseDuration"): "leader-elect-lease-duration",
-    ("leaderElection", "renewDeadline"): "leader-elect-renew-deadline",
-    ("leaderElection", "retryPeriod"): "leader-elect-retry-period",
-    ("clientConnection", "qps"): "kube-api-qps",
-    ("profiles",): "profiles",
-    ("extenders",): "extenders",
-}
+TELLING_DATA = re.compile(r"^\s*server\s.*:6443\b|^\s*vrrp_instance\s", re.MULTILINE)
 
 
-@dataclass
-class Discovery:
-    """The facts that some files contain."""
-
-    nodes: list[Json] = field(default_factory=list)
-    pods: list[Json] = field(default_factory=list)
-    objects: list[Manifest] = field(default_factory=list)
-    """All that belongs into the cluster: not the configurations, and not the files of static pods."""
-    flags: dict[tuple[str, str], Flag] = field(default_factory=dict)
-    copies: dict[str, list[set[str]]] = field(default_factory=dict)
-    """For each component, the names of the flags in each of its pods."""
-    versions: list[str] = field(default_factory=list)
-    """Those that the components or kubeadm's configuration name."""
-    endpoint: GivenEndpoint | None = None
-    has_local_etcd: bool = False
-    etcd_servers: set[str] = field(default_factory=set)
-    """The values that the API servers have for that flag."""
-    liveness: list[float] = field(default_factory=list)
-    """For each pod of an API server, the seconds after which its probe restarts it if it lacks etcd."""
-    doubts: dict[str, str] = field(default_factory=dict)
-    """What the model cannot express, by the names under which users can ignore it."""
+def open_text(path: str, limits: Limits) -> Text:
+    """Read a file or a pipe. Raises InvalidInput."""
+    return Text(path, read_text(path, limits).decode(errors="surrogateescape"))
 
 
-def discover(paths: Sequence[str | Printed], limits: Limits) -> Discovery:
-    """Read files and folders. Raises InvalidInput."""
-    found = Discovery()
-    manifests = [*read_manifests(paths, limits)]
-    manifests += [inner for manifest in manifests for inner in _read_embedded(manifest, limits)]
-    decoder = Decoder(("nodes", "pods"), is_strict=False)
-    for manifest in manifests:
-        match manifest.value["kind"]:
-            case "ClusterConfiguration":
-                _read_kubeadm(found, manifest)
-            case "InitConfiguration" | "JoinConfiguration" | "KubeProxyConfiguration":
-                if manifest.value.get("patches"):
-                    found.doubts["patches"] = f"the patches of kubeadm at {manifest.origin}"
-            case "KubeletConfiguration":
-                _copy_field(found, manifest, KUBELET, "nodeLeaseDurationSeconds", ("nodeLeaseDurationSeconds",))
-                _copy_field(found, manifest, KUBELET, "feature-gates", ("featureGates",))
-            case "KubeSchedulerConfiguration":
-                for keys, name in SCHEDULER_FLAGS.items():
-                    _copy_field(found, manifest, SCHEDULER, name, keys)
-            case "Node":
-                found.nodes += [node.value for node in decoder.decode_all([manifest])]
-                found.objects.append(manifest)
-            case "Pod":
-                for pod in decoder.decode_all([manifest]):
-                    _read_pod(found, manifest, pod.value)
-            case _:
-                found.objects.append(manifest)
-    if any(manifest.value["kind"] == "KubeSchedulerConfiguration" for manifest in manifests):
-        found.flags.pop((SCHEDULER, "config"), None)
-    for component, name in found.flags:
-        if len({name in names for names in found.copies.get(component, ()) if names}) > 1:
-            found.doubts[name] = f"{name} of {component}, which only some of its pods have"
-    return found
-
-
-def _read_embedded(manifest: Manifest, limits: Limits) -> Iterator[Manifest]:
-    key = EMBEDDED.get(manifest.name) if manifest.value["kind"] == "ConfigMap" else None
-    if key and (text := fields.at(manifest.value, "data", key)):
-        location = Location(manifest.origin.file, manifest.origin.find_line("data", key))
-        yield from read_manifests([Printed(f"{manifest} in {location.file}", str(text).encode(), lambda *_: location)], limits)
-
-
-def _read_kubeadm(found: Discovery, manifest: Manifest) -> None:
-    value = manifest.value
-    if re.match(r"v?\d", version := str(value.get("kubernetesVersion"))):
-        found.versions.append(version)
-    if not value.get("controlPlaneEndpoint"):
-        found.endpoint = found.endpoint or GivenEndpoint("single")
-    if fields.at(value, "etcd", "external"):
-        _copy_field(found, manifest, *ETCD_SERVERS, ("etcd", "external", "endpoints"))
-    else:
-        found.has_local_etcd = True
-    for component, keys in SECTIONS.items():
-        for key, name, argument in _list_entries(manifest, (*keys, "extraArgs")):
-            _add_flag(found, manifest, component, name, argument, (*keys, "extraArgs", key))
-        for key, name, argument in _list_entries(manifest, (*keys, "extraEnvs")):
-            _add_variable(found, manifest, component, name, argument, (*keys, "extraEnvs", key))
-
-
-def _list_entries(manifest: Manifest, keys: tuple[str, ...]) -> list[tuple[Key, str, Any]]:
-    """Return the key, name and value of each entry. kubeadm's v1beta3 has a map, and v1beta4 a list."""
-    entries = fields.at(manifest.value, *keys) or {}
-    if isinstance(entries, dict):
-        return [(name, name, value) for name, value in entries.items()]
-    if not isinstance(entries, list) or not all(isinstance(entry, dict) and "name" in entry for entry in entries):
-        raise manifest.invalid(f"{'.'.join(keys)}: expected a list of names and values", *keys)
-    return [(number, str(entry["name"]), entry.get("value", "")) for number, entry in enumerate(entries)]
-
-
-def _read_pod(found: Discovery, manifest: Manifest, pod: Json) -> None:
-    found.pods.append(pod)
-    is_static = False
-    # A pod of etcd in another namespace is a workload.
-    containers = fields.items(pod, "spec", "containers") if fields.namespace(pod) == "kube-system" else []
-    for number, container in enumerate(containers):
-        component = container.get("name")
-        if component == "kube-vip":
-            _read_kube_vip(found, container)
-        elif component in (ETCD, *SERVING):
-            _read_container(found, manifest, container, ("spec", "containers", number))
-        is_static |= component in (ETCD, *SERVING, "kube-vip")
-    if not is_static or fields.owners(pod):
-        found.objects.append(manifest)
-
-
-def _read_container(found: Discovery, manifest: Manifest, container: Json, keys: tuple[Key, ...]) -> None:
-    component = container["name"]
-    found.has_local_etcd |= component == ETCD
-    if component != ETCD and (version := re.search(r":(v\d+\.\d+\.\d+)", container.get("image", ""))):
-        found.versions.append(version[1])
-    if component == API_SERVER:
-        found.liveness.append(_read_liveness(container.get("livenessProbe") or {}))
-    names: set[str] = set()
-    found.copies.setdefault(component, []).append(names)
-    for part in ("command", "args"):
-        # One argument may be a whole command line, for a shell.
-        words = [(number, word) for number, text in enumerate(container.get(part) or ()) for word in text.split()]
-        for (number, word), (_, following) in pairwise([*words, (0, "-")]):
-            if word.startswith("--"):
-                name, has_value, value = word[2:].partition("=")
-                if not has_value:
-                    value = "true" if following.startswith("-") else following
-                names.add(name)
-                _add_flag(found, manifest, component, name, value, (*keys, part, number))
-    for number, variable in enumerate(container.get("env") or ()):
-        _add_variable(found, manifest, component, variable["name"], variable.get("value", ""), (*keys, "env", number))
-
-
-def _read_liveness(probe: Json) -> float:
-    """Return the time until a probe fails for good. The path may also stand in a command."""
-    words = [fields.at(probe, "httpGet", "path") or "", *(fields.at(probe, "exec", "command") or ())]
-    request = " ".join(words)
-    if not re.search(r"/(livez|healthz|readyz)(?!/)", request) or "exclude=etcd" in request:
-        return inf
-    return float(probe.get("failureThreshold", 3) * probe.get("periodSeconds", 10))
-
-
-def _read_kube_vip(found: Discovery, container: Json) -> None:
-    """The address follows a Lease. Its holder can keep that although its API server has stopped (kube-vip#1786)."""
-    variables = {variable["name"]: variable.get("value", "") for variable in container.get("env") or ()}
-    lease = variables.get("vip_leaseduration", "")
-    retry = variables.get("vip_retryperiod", "")
-    if variables.get("cp_enable") == "true" and lease.isdecimal() and retry.isdecimal():
-        # A candidate sleeps twice for up to 2.2 retry periods.
-        found.endpoint = GivenEndpoint("vip", Check("ping", every=1, timeout=0, failures=max(1, int(lease) + 5 * int(retry))))
-
-
-def _add_variable(found: Discovery, manifest: Manifest, component: str, name: str, value: Any, keys: tuple[Key, ...]) -> None:
-    if component == ETCD and name.startswith("ETCD_"):
-        _add_flag(found, manifest, component, name.removeprefix("ETCD_").lower().replace("_", "-"), value, keys)
-    elif "HTTP2" in name or name.startswith("KUBE_FEATURE_"):
-        _add_flag(found, manifest, component, name, value, keys)
-
-
-def _copy_field(found: Discovery, manifest: Manifest, component: str, name: str, keys: tuple[str, ...]) -> None:
-    if (value := fields.at(manifest.value, *keys)) is not None:
-        _add_flag(found, manifest, component, name, value, keys)
-
-
-def _add_flag(found: Discovery, manifest: Manifest, component: str, name: str, value: Any, keys: tuple[Key, ...]) -> None:
-    if is_irrelevant(name):
+def open_texts(path: str, limits: Limits) -> Iterator[Text]:
+    """Read a file, or those of a folder. Raises InvalidInput."""
+    if path == "-" or not os.path.isdir(path):
+        text = open_text(path, limits)
+        if not text.content.strip():
+            raise InvalidInput(path, None, "expected the files of a control plane, got an empty file")
+        yield text
         return
-    flag = make_flag(value, manifest.origin.file, manifest.origin.find_line(*keys))
-    if (component, name) == ETCD_SERVERS:
-        found.etcd_servers.add(flag.text)
-    first = found.flags.setdefault((component, name), flag)
-    # Each API server names its own member, or the same ones in another order.
-    is_same = first.text.count(",") == flag.text.count(",") if (component, name) == ETCD_SERVERS else first.text == flag.text
-    if not is_same:
-        found.doubts[name] = (
-            f"different values for {name} of {component}, at {first.file}:{first.line} and {flag.file}:{flag.line}"
-        )
+
+    def fail(error: OSError) -> None:
+        raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
+
+    files = []
+    for folder, inner, names in os.walk(path, onerror=fail):
+        inner[:] = sorted(name for name in inner if not name.startswith("."))
+        files += [os.path.join(folder, name) for name in sorted(names) if not name.startswith(".")]
+    if not files:
+        raise InvalidInput(path, None, "expected the files of a control plane, got an empty folder")
+    for file in files:
+        is_special = os.path.exists(file) and not os.path.isfile(file)
+        yield Text(file, "") if is_special or NO_CONFIGURATION.search(file) else open_text(file, limits)
+
+
+def parse_documents(text: Text, limits: Limits) -> list[Document]:
+    """Parse YAML or JSON. Raises InvalidInput."""
+    try:
+        return [*read_documents(Printed(text.file, text.content.encode(errors="replace")), limits)]
+    except InvalidInput as error:
+        raise InvalidInput(text.file, error.line and text.locate(error.line).line, error.args[2]) from None
+
+
+def discover(texts: Sequence[Text], limits: Limits) -> Facts:
+    """Read the files of one cluster. Raises InvalidInput."""
+    discovery = _Discovery(limits)
+    for text in texts:
+        discovery.read(text)
+    while discovery.facts.embedded:
+        discovery.read(discovery.facts.embedded.pop(0), is_embedded=True)
+    return discovery.finish()
+
+
+class _Discovery:
+    """Reads one file after the other, and keeps those that must be read together."""
+
+    def __init__(self, limits: Limits) -> None:
+        self.facts = Facts()
+        self._limits = limits
+        self._decoder = Decoder(("nodes", "pods"), is_strict=False)
+        self._nodes: list[Field] = []
+        self._pods: list[Field] = []
+        self._of_cluster_api: list[Field] = []
+        self._of_keepalived: list[Text] = []
+        self._unknown: dict[Source, Text] = {}
+        self._without_effect: dict[str, Source] = {}
+
+    def read(self, text: Text, *, is_embedded: bool = False) -> None:
+        self._limits.check()
+        has_objects = bool(OBJECT.search(text.content))
+        if not has_objects and self._read_plain(text):
+            self.facts.recognised.append(text.locate())
+            return
+        try:
+            documents = parse_documents(text, self._limits)
+        except InvalidInput:
+            if self._read_template(text, is_embedded):
+                return
+            if not is_embedded and (has_objects or text.file.endswith(SUFFIXES)):
+                raise
+            self._unknown[text.locate()] = text
+            return
+        if not documents:
+            self._without_effect[text.file] = Source(text.file)
+        for document in documents:
+            self._read_document(Field(*document, text), is_embedded)
+
+    def finish(self) -> Facts:
+        facts = self.facts
+        self._drop_companions()
+        dumps.read_all(facts, self._nodes, self._pods)
+        cluster_api.check_references(facts, self._of_cluster_api)
+        keepalived.read_all(facts, self._of_keepalived, {os.path.basename(text.file): text for text in self._unknown.values()})
+        for source, text in self._unknown.items():
+            if text not in facts.scripts:
+                facts.unrecognised.append(source)
+                advice = f"omit it, or write {installers.ALL_KEYS} in its place"
+                facts.add_gap(os.path.basename(source.file), f"{source}, which is of no known kind ({advice})")
+        if self._without_effect:
+            names = [name if source.line is None else f"{name} at {source}" for name, source in self._without_effect.items()]
+            facts.assumptions.append(f"these say nothing about the control plane: {', '.join(names)}")
+        return facts
+
+    def _drop_companions(self) -> None:
+        """Set aside what only accompanies a configuration, such as kube-vip's role, or the objects of a management cluster."""
+        facts = self.facts
+        files = {source.file for source in facts.recognised}
+        files -= {own.origin.file for own in facts.objects if own.value["kind"] == "Pod" or has_pods(own.value)}
+        files |= {document.origin.file for document in self._of_cluster_api}
+        files -= {node.origin.file for node in self._nodes}
+        for value, origin in facts.objects:
+            if origin.file in files:
+                self._without_effect.setdefault(value["kind"], Source(origin.file, origin.line))
+        facts.objects = [manifest for manifest in facts.objects if manifest.origin.file not in files]
+
+    def _read_plain(self, text: Text) -> bool:
+        if text.content.startswith("#!/"):  # A script may write such a file, and do anything else.
+            return False
+        if is_keepalived := bool(keepalived.SIGN.search(text.content)):
+            self._of_keepalived.append(text)
+        return haproxy.read(self.facts, text) or is_keepalived or members.read(self.facts, text)
+
+    def _read_template(self, text: Text, is_embedded: bool) -> bool:
+        """Read what is YAML only without its variables, and return whether it is about a control plane."""
+        before = len(self.facts.recognised)
+        masked = text.mask()
+        # An expression on a line of its own generates keys.
+        generated = [number for number, line in enumerate(masked.lines, 1) if re.fullmatch(r"\s*(\$\d+\s*)+", line)]
+        masked = replace(masked, content=re.sub(r"(?m)^ *(\$\d+ *)+\r?$", "", masked.content))
+        documents = []
+        with suppress(InvalidInput):
+            documents = parse_documents(masked, self._limits)
+        for document in documents:
+            self._read_document(Field(*document, masked), is_embedded)
+        if not documents and installers.read_text(self.facts, text):
+            self.facts.recognised.append(text.locate())
+        for number in sorted([*text.list_statements(), *generated])[:1]:
+            self.facts.add_gap("template", f"what the template generates at {text.locate(number)} (give the rendered file)")
+        return len(self.facts.recognised) > before
+
+    def _read_document(self, document: Field, is_embedded: bool) -> None:
+        facts = self.facts
+        if _has_objects(document):
+            for manifest in unpack_objects(Document(document.value, document.origin)):
+                self._limits.check()
+                self._read_object(manifest, Field(*manifest, document.within), is_embedded)
+        elif any(read(facts, document) for read in (talos.read, kube_vip.read, k3s.read)) or installers.read_text(
+            facts, document.within
+        ):
+            facts.recognised.append(document.source)
+        else:
+            self._unknown[document.source] = document.within
+
+    def _read_object(self, manifest: Manifest, document: Field, is_embedded: bool) -> None:
+        facts = self.facts
+        kind = manifest.value["kind"]
+        if kind == "Node" and not is_custom(manifest):
+            facts.nodes += [node.value for node in self._decoder.decode_all([manifest])]
+            self._nodes.append(document)
+        if self._read_configuration(manifest, document):
+            facts.recognised.append(document.source)
+            # In a dump, its pods take capacity from the workloads.
+            is_saved = document.get("metadata", "ownerReferences") if kind == "Pod" else document.get("metadata", "uid")
+            if not (is_saved and kind in ("Pod", "DaemonSet")):
+                return
+        elif is_embedded or (is_custom(manifest) and not has_pods(manifest.value)) or kind in ("ConfigMap", "Secret"):
+            self._without_effect.setdefault(kind, document.source)
+        if not is_embedded and not NO_OBJECT.match(document.get("apiVersion").text):
+            facts.objects.append(manifest)
+
+    def _read_configuration(self, manifest: Manifest, document: Field) -> bool:
+        """Read an object, and return whether it is about the control plane."""
+        facts = self.facts
+        kind = manifest.value["kind"]
+        if kind == "Pod":
+            self._pods.append(document)
+            return kube_vip.read(facts, document) or dumps.find_component(document) is not None
+        if kind == "ConfigMap":
+            data = document.get("data")
+            keys = [
+                key for key in data.list_keys() if key == EMBEDDED.get(manifest.name) or TELLING_DATA.search(data.get(key).text)
+            ]
+            facts.embedded += [data.get(key).open() for key in keys]
+            return bool(keys)
+        if cluster_api.read(facts, document):
+            self._of_cluster_api.append(document)
+            return True
+        if any(read(facts, document) for read in (kubeadm.read, talos.read, kube_vip.read)):
+            return True
+        if manifest.metadata.get("namespace") == "kube-system" and kind != "ReplicaSet":
+            for container in document.get("spec", "template", "spec", "containers").list_items():
+                if container.get("name").text in SERVING or "kube-vip" in name_program(container) or manifest.name == ETCD:
+                    facts.add_gap(
+                        manifest.name, f"the {manifest} at {document.source}, which may run a part of the control plane"
+                    )
+        return installers.read_object(facts, document, is_custom=is_custom(manifest))
+
+
+def _has_objects(document: Field) -> bool:
+    """Whether a document is an object, or one of the wrappers in which they come."""
+    if isinstance(document.value, list):
+        return all(map(_has_objects, document.list_items()))
+    keys = {*document.list_keys()}
+    if "items" in keys:
+        return all(isinstance(item.value, dict) for item in document.get("items").list_items())
+    if "kind" in keys or {"manifest", "info"} <= keys:
+        return True
+    lists = [document.get(key) for key in keys.intersection(BY_RESOURCE)]
+    return any(item.get("metadata") or item.get("items") for own in lists for item in own.list_items())

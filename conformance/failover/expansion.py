@@ -141,8 +141,8 @@ def _make_service(plane: Plane) -> Endpoint:
 def _read_balancing(given: GivenEndpoint, key: str, version: Version) -> Balancing:
     check = given.check
     keys = (key, "check")
-    balancing = BALANCING[given.kind]
-    if given.kind == "local" and version.is_one_process:
+    balancing = BALANCING[given.kind]._replace(is_sequential=check.sequential)
+    if given.kind == "local" and version.distribution in ("k3s", "rke2"):
         balancing = balancing._replace(closes_connections=True)  # k3s, pkg/agent/loadbalancer/servers.go
     balancing = balancing._replace(check_failures=check.failures or balancing.check_failures, check_successes=check.successes)
     if check.every is not None:

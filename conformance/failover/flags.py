@@ -6,33 +6,35 @@ A flag is irrelevant only if it is listed here. So a new or misspelt one makes t
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from fractions import Fraction
+from functools import cache
 from math import isfinite
-from typing import NamedTuple
 
-from kubeproof.conformance.failover.records import ETCD, KUBELET, Timers
+from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, Setting, Source, Timers
 from kubeproof.conformance.failover.versions import Version
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
-from kubeproof.impl.controllers import DEFAULT
+from kubeproof.impl.controllers import DEFAULT, Options
 from kubeproof.impl.release import Older
 
 IRRELEVANT = {
     "names and addresses": r".*(address|address-types|-urls|-port|-port-range|-dir|-ip-range|cidrs?)|node-cidr-mask.*|name"
-    r"|cluster-(name|dns|domain)|external-hostname|initial-cluster.*|etcd-prefix|leader-elect-resource-name(space)?|node-ip"
+    r"|cluster-(name|dns|domain)|external-hostname|initial-cluster.*|etcd-prefix|node-ip"
     r"|apiserver-count",
     "credentials and permissions": r"(?!.*webhook)(.*(cert|key|-ca-|cafile|tls|cipher|token|kubeconfig|service-account).*)"
-    r"|(requestheader|oidc|cluster-signing)-.*|anonymous-auth|api-audiences|allow-privileged|authentication-config",
+    r"|(requestheader|oidc|cluster-signing)-.*|anonymous-auth|api-audiences|allow-privileged|authentication-config"
+    r"|encryption-provider.*|admission-control-config-file",
     "logs and metrics": r"(audit-log|audit-policy|log|tracing).*|v|vmodule|.*(profiling|pprof|metric).*",
     "what is stored, and for how long": r"snapshot-count|max-(snapshots|wals|request-bytes)|quota-backend-bytes|.*compaction.*"
     r"|event-ttl|terminated-pod-gc-threshold|.*watch-progress-notify-interval|.*initial-corrupt-check|storage-backend",
     "parallelism, since requests are counted one by one": r"concurrent-.*|kube-api-burst",
     "overload, which is assumed not to happen": r"max-(mutating-)?requests-inflight|enable-priority-and-fairness",
-    "other controllers and other traffic": r"horizontal-pod-autoscaler-.*|configure-cloud-routes|enable-aggregator-routing",
+    "other controllers and other traffic": r"horizontal-pod-autoscaler-.*|configure-cloud-routes|enable-aggregator-routing"
+    r"|enable-hostpath-provisioner|permit-port-sharing",
     "nodes that report, or have never reported": r"default-not-ready-toleration-seconds|node-startup-grace-period",
     "the Lease is a node's heartbeat": r"node-status-(update|report)-frequency|nodeStatus(Update|Report)Frequency",
 }
@@ -40,7 +42,7 @@ IRRELEVANT = {
 HARMLESS = {
     "leader-elect": "true",
     "leader-elect-resource-lock": "leases",
-    "controllers": r"\*(,[a-z][\w-]*)*",
+    "controllers": r"\*(,[a-z][\w-]*|,-(service|route|cloud-node-lifecycle))*",
     "authorization-mode": r"((Node|RBAC|AlwaysAllow),?)+",
     "enable-admission-plugins": r"((NodeRestriction|PodSecurity|AlwaysPullImages|NamespaceLifecycle|LimitRanger|ServiceAccount"
     r"|Default\w+|ResourceQuota|Priority|\w+AdmissionWebhook),?)+",
@@ -49,135 +51,138 @@ HARMLESS = {
     "runtime-config": r"([\w./]+=true,?)*",
     "request-timeout": "60s|1m|1m0s",
     "goaway-chance": "0",
+    "cloud-provider": "external|",  # It may delete a dead Node sooner, as `fencing` does.
+    "egress-selector-config-file": "/var/lib/rancher/.*",  # That of RKE2 tunnels only to nodes and pods.
+    "config": "",
     "pre-vote": "true",
     "strict-reconfig-check": "true",
 }
 """The values with which some other flags change nothing."""
-EVICTION_TIMEOUT = (CONTROLLER_MANAGER, "pod-eviction-timeout")
+EVICTION_TIMEOUT = "pod-eviction-timeout"
 HINTS = {EVICTION_TIMEOUT: " (it was removed: set default-unreachable-toleration-seconds of kube-apiserver)"}
 OLD_GRACE_PERIOD_S = 40.0
-ETCD_SERVERS = (API_SERVER, "etcd-servers")
+LIVENESS = "liveness"
+"""The time of an API server's probe, which is merged like a flag."""
+LEASE_FLAGS = ("leader-elect", "leader-elect-resource-namespace", "leader-elect-resource-name")
+Flags = Mapping[str, Setting]
+"""The flags of one process."""
 
 
-class Flag(NamedTuple):
-    """A value, and where it is written."""
-
-    text: str
-    file: str
-    line: int | None
-
-
-Flags = Mapping[tuple[str, str], Flag]
-"""The flags by their components and names."""
+def is_decisive(name: str, text: str) -> bool:
+    """Whether a flag with this value could change a failover."""
+    if name in HARMLESS and re.fullmatch(HARMLESS[name], text):
+        return False
+    return not any(re.fullmatch(pattern, name) for pattern in IRRELEVANT.values())
 
 
-def make_flag(value: object, file: str, line: int | None) -> Flag:
-    """Return a value of YAML as it would stand on a command line."""
-    if isinstance(value, dict):
-        value = [f"{name}={str(inner).lower()}" for name, inner in value.items()]
-    if isinstance(value, list):
-        value = ",".join(map(str, value))
-    return Flag(str(value).lower() if isinstance(value, bool) else str(value), file, line)
+@cache
+def is_modelled(component: str, name: str, version: Version) -> bool:
+    """Whether the records obey a flag."""
+    if (component, name) == (CONTROLLER_MANAGER, EVICTION_TIMEOUT):
+        return version.minor is None or version.has(Older.POD_EVICTION_TIMEOUT)
+    _, defaults = read_timers(component, {}, version)
+    return name in defaults or (component in ELECTED and name in LEASE_FLAGS)
 
 
-def is_irrelevant(name: str) -> bool:
-    """Whether no value of a flag can change a failover."""
-    return any(re.fullmatch(pattern, name) for pattern in IRRELEVANT.values())
+def explain_unmodelled(component: str, name: str, source: Source) -> str:
+    """Name a flag that is a gap. Its value may be a secret."""
+    return f"{name} of {component} at {source}{HINTS.get(name, '')}"
 
 
-def read_timers(flags: Flags, version: Version) -> tuple[dict[str, Timers], list[str]]:
-    """Return the timers of each component, and the flags that are not modelled. Raises InvalidInput."""
-    reader = _Reader(flags)
-    usual = Timers()
-    grace_period = OLD_GRACE_PERIOD_S if version.has(Older.SHORT_NODE_GRACE) else DEFAULT.node_monitor_grace_period
-    if version.minor is None or version.has(Older.POD_EVICTION_TIMEOUT):
-        reader.read(*EVICTION_TIMEOUT, 0.0, parse_duration)  # It must be valid, and has no effect.
-    controllers = DEFAULT._replace(
-        node_monitor_period=reader.read_seconds(CONTROLLER_MANAGER, "node-monitor-period", DEFAULT.node_monitor_period),
-        node_monitor_grace_period=reader.read_seconds(CONTROLLER_MANAGER, "node-monitor-grace-period", grace_period),
-        node_eviction_rate=reader.read(CONTROLLER_MANAGER, "node-eviction-rate", DEFAULT.node_eviction_rate),
-        secondary_node_eviction_rate=reader.read(
-            CONTROLLER_MANAGER, "secondary-node-eviction-rate", DEFAULT.secondary_node_eviction_rate
-        ),
-        unhealthy_zone_threshold=reader.read(CONTROLLER_MANAGER, "unhealthy-zone-threshold", DEFAULT.unhealthy_zone_threshold),
-        large_cluster_size_threshold=int(
-            reader.read(CONTROLLER_MANAGER, "large-cluster-size-threshold", DEFAULT.large_cluster_size_threshold)
-        ),
-    )
-    election_ms = reader.read(ETCD, "election-timeout", 1000 * usual.etcd_election, least=50)
-    if not 5 * reader.read(ETCD, "heartbeat-interval", 100, least=1) <= election_ms <= 50_000:
+def read_lease(component: str, host: str, flags: Flags) -> str:
+    """Return the Lease of a candidate, or "" for the usual one. Without an election, it acts as if it had one of its own."""
+    usual = ("true", "kube-system", component)
+    elects, namespace, name = (flags[flag].text if flag in flags else text for flag, text in zip(LEASE_FLAGS, usual, strict=True))
+    if elects.lower() not in ("true", "t", "1"):
+        return f"none on {host} (leader-elect=false)"
+    return "" if (namespace, name) == usual[1:] else f"{namespace}/{name}"
+
+
+def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers, Flags]:
+    """Return the timers of a process, and its flags with the defaults of those that it lacks. Raises InvalidInput."""
+    reader = _Reader(component, flags)
+    timers = Timers()
+    if component == ETCD:
+        timers = Timers(etcd_election=_read_etcd_election(reader))
+    elif component == API_SERVER:
+        timers = Timers(
+            toleration=reader.read("default-unreachable-toleration-seconds", timers.toleration),
+            shutdown_delay=reader.read("shutdown-delay-duration", timers.shutdown_delay, parse_duration),
+        )
+    elif component == CONTROLLER_MANAGER:
+        qps = reader.read("kube-api-qps", timers.manager_qps, least=1)
+        timers = Timers(reader.read_election(), _read_controllers(reader, version), manager_qps=qps)
+    elif component == SCHEDULER:
+        timers = Timers(reader.read_election(), scheduler_qps=reader.read("kube-api-qps", timers.scheduler_qps, least=1))
+    elif component == KUBELET:
+        timers = Timers(node_lease=reader.read("nodeLeaseDurationSeconds", timers.node_lease, least=1))
+    if EVICTION_TIMEOUT in flags:
+        reader.read(EVICTION_TIMEOUT, 0.0, parse_duration)  # It must be valid, and has no effect.
+    return timers, {**flags, **reader.defaults}
+
+
+def _read_etcd_election(reader: _Reader) -> float:
+    election_ms = reader.read("election-timeout", 1000 * Timers().etcd_election, least=50)
+    if not 5 * reader.read("heartbeat-interval", 100, least=1) <= election_ms <= 50_000:
         problem = "expected an election-timeout of at least five times the heartbeat-interval, and at most 50000"
-        raise reader.reject(ETCD, ("election-timeout", "heartbeat-interval"), problem)
-    timers = {
-        ETCD: Timers(etcd_election=election_ms / 1000),
-        API_SERVER: Timers(
-            toleration=reader.read(API_SERVER, "default-unreachable-toleration-seconds", usual.toleration),
-            shutdown_delay=reader.read(API_SERVER, "shutdown-delay-duration", usual.shutdown_delay, parse_duration),
-        ),
-        CONTROLLER_MANAGER: Timers(
-            reader.read_election(CONTROLLER_MANAGER),
-            controllers,
-            manager_qps=reader.read(CONTROLLER_MANAGER, "kube-api-qps", usual.manager_qps, least=1),
-        ),
-        SCHEDULER: Timers(
-            reader.read_election(SCHEDULER), scheduler_qps=reader.read(SCHEDULER, "kube-api-qps", usual.scheduler_qps, least=1)
-        ),
-        KUBELET: Timers(node_lease=reader.read(KUBELET, "nodeLeaseDurationSeconds", usual.node_lease, least=1)),
-    }
-    unmodelled = [*reader.list_unmodelled()]
-    if controllers.node_monitor_grace_period <= timers[KUBELET].node_lease / 4:
-        unmodelled.append("a node-monitor-grace-period within the interval of heartbeats, with which healthy nodes flap")
-    return timers, unmodelled
+        raise reader.reject(("election-timeout", "heartbeat-interval"), problem)
+    return election_ms / 1000
+
+
+def _read_controllers(reader: _Reader, version: Version) -> Options:
+    grace_period = OLD_GRACE_PERIOD_S if version.has(Older.SHORT_NODE_GRACE) else DEFAULT.node_monitor_grace_period
+    return DEFAULT._replace(
+        node_monitor_period=reader.read_seconds("node-monitor-period", DEFAULT.node_monitor_period),
+        node_monitor_grace_period=reader.read_seconds("node-monitor-grace-period", grace_period),
+        node_eviction_rate=reader.read("node-eviction-rate", DEFAULT.node_eviction_rate),
+        secondary_node_eviction_rate=reader.read("secondary-node-eviction-rate", DEFAULT.secondary_node_eviction_rate),
+        unhealthy_zone_threshold=reader.read("unhealthy-zone-threshold", DEFAULT.unhealthy_zone_threshold),
+        large_cluster_size_threshold=int(reader.read("large-cluster-size-threshold", DEFAULT.large_cluster_size_threshold)),
+    )
 
 
 class _Reader:
-    """Remembers which flags were read."""
+    """Reads the flags of one process, and remembers the defaults that it has used."""
 
-    def __init__(self, flags: Flags) -> None:
+    def __init__(self, component: str, flags: Flags) -> None:
+        self._component = component
         self._flags = flags
-        self._read = {ETCD_SERVERS}
+        self.defaults: dict[str, Setting] = {}
 
-    def read(
-        self, component: str, name: str, default: float, parse: Callable[[str], float | Fraction] = float, least: float = 0
-    ) -> float:
-        self._read.add((component, name))
-        if (component, name) not in self._flags:
+    def read(self, name: str, default: float, parse: Callable[[str], float | Fraction] = float, least: float = 0) -> float:
+        if name not in self._flags:
+            unit = "" if parse is float else "s"
+            reference = "KubeletConfiguration" if self._component == KUBELET else "--help"
+            self.defaults[name] = Setting(f"{default:g}{unit}", Source(reference, default_of=self._component))
             return default
-        text = self._flags[component, name].text
         try:
-            value = float(parse(text))
-        except ValueError as error:
-            raise self.reject(component, (name,), f"expected a number, got {text!r}" if parse is float else str(error)) from None
+            value = float(parse(self._flags[name].text))
+        except ValueError:
+            # A wrong indentation can join the next line, with a token, to this value. So it is not quoted.
+            expected = "a number" if parse is float else "a duration, such as 15s, 500ms or 1m30s"
+            raise self.reject((name,), f"expected {expected}") from None
         if not isfinite(value) or value < least:
-            raise self.reject(component, (name,), f"expected at least {least:g}, got {text}")
+            raise self.reject((name,), f"expected at least {least:g}, got {value:g}")
         return value
 
-    def read_seconds(self, component: str, name: str, default: float) -> float:
-        return self.read(component, name, default, parse_duration, least=0.1)
+    def read_seconds(self, name: str, default: float) -> float:
+        return self.read(name, default, parse_duration, least=0.1)
 
-    def read_election(self, component: str) -> Timing:
+    def read_election(self) -> Timing:
         usual = Timing()
         defaults = {
             "leader-elect-lease-duration": usual.lease_duration,
             "leader-elect-renew-deadline": usual.renew_deadline,
             "leader-elect-retry-period": usual.retry_period,
         }
-        lease, renew, retry = (
-            Fraction(str(self.read_seconds(component, name, float(value)))) for name, value in defaults.items()
-        )
+        lease, renew, retry = (Fraction(str(self.read_seconds(name, float(value)))) for name, value in defaults.items())
         try:
-            return Timing(lease, renew, retry, release_on_cancel=component == SCHEDULER)
+            return Timing(lease, renew, retry, release_on_cancel=self._component == SCHEDULER)
         except ValueError as error:
-            raise self.reject(component, tuple(defaults), str(error)) from None
+            raise self.reject(tuple(defaults), str(error)) from None
 
-    def reject(self, component: str, names: tuple[str, ...], problem: str) -> InvalidInput:
-        """Return an error at the first of some flags that is given."""
-        name = next(name for name in names if (component, name) in self._flags)
-        flag = self._flags[component, name]
-        return InvalidInput(flag.file, flag.line, f"{name} of {component}: {problem}")
-
-    def list_unmodelled(self) -> Iterator[str]:
-        for (component, name), flag in self._flags.items():
-            is_harmless = name in HARMLESS and re.fullmatch(HARMLESS[name], flag.text)
-            if not ((component, name) in self._read or is_irrelevant(name) or is_harmless):
-                yield f"{name} of {component} at {flag.file}:{flag.line}{HINTS.get((component, name), '')}"
+    def reject(self, names: tuple[str, ...], problem: str) -> InvalidInput:
+        """Return an error at the first of some flags that the user has written."""
+        name = next(name for name in names if name in self._flags and not self._flags[name].source.default_of)
+        source = self._flags[name].source
+        return InvalidInput(source.file, source.line, f"{name} of {self._component}: {problem}")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -12,20 +13,22 @@ from math import inf
 from msgspec import structs
 
 from kubeproof.conformance.failover.description import Description
-from kubeproof.conformance.failover.discovery import Discovery, discover
+from kubeproof.conformance.failover.discovery import discover, open_text, open_texts, parse_documents
 from kubeproof.conformance.failover.failures import KINDS, Kind, read_kind, read_scripted
-from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT, make_flag
-from kubeproof.conformance.failover.layout import Layout
+from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT
+from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
+from kubeproof.conformance.failover.merging.long_form import build_long_form
 from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.records import KUBELET, Host
+from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, Value, strip_sources
+from kubeproof.conformance.failover.readers.texts import Field, Text, reject
+from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, KUBELET, Health, Host, Source
 from kubeproof.conformance.failover.spec import API_WRITES, LIMITS, ClusterSpec, read_accepted, read_limits
 from kubeproof.conformance.failover.workloads import Workloads
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Location, Origin, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, Invariant, read_invariants
@@ -40,26 +43,50 @@ from kubeproof.conformance.systems.kubernetes.outages import CONTROL_PLANE_ROLES
 from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import FEATURES_SINCE, Release
 
+KEYS = {field.encode_name for field in structs.fields(Description)}
+TELLING_KEY = re.compile(r'^[{ ]?"?(zones|machines|failures|stories|require|workloads|from)"?:', re.MULTILINE)
+OF_MACHINES = ("machine", "silent-machine", "worker", "zone", "partition")
+"""The kinds of failures in which all processes of a machine fail together."""
+
 
 def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) -> ClusterSpec:
     """Read a description, the files of a cluster, or both. Raises InvalidInput and LimitReached."""
     description = None
-    sources: list[str | Printed] = []
-    for path in paths:
-        # A pipe can be read only once.
-        source = path if os.path.isfile(path) or os.path.isdir(path) else Printed(path, read_text(path, limits))
-        if (document := _find_description(source, limits)) is None:
-            sources.append(source)
+    texts = []
+    for text in (text for path in paths for text in open_texts(path, limits)):
+        if (document := _find_description(text, limits)) is None:
+            texts.append(text)
         elif description is None:
             description = document
         else:
-            raise InvalidInput(path, None, f"expected one description with these files, but {description.origin.file} is one too")
-    value, origin = description or Document({}, Origin(paths[0]))
+            problem = f"expected one description with these files, but {description.origin.file} is one too"
+            raise InvalidInput(text.file, None, problem)
+    written = description or Field({}, Origin(paths[0]), Text(paths[0], ""))
+    tree: Tree = {}
     try:
-        given = convert(value, Description)
-        return _read(structs.replace(given, release=release or given.release), origin, sources, limits)
+        given = convert(written.value, Description)
+        for path in given.sources:
+            texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
+        facts = discover(texts, limits)
+        if facts.unrecognised and not (description or facts.recognised or facts.nodes):
+            expected = "a description with `zones`, a dump, or a file of an installer or a balancer"
+            raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
+        tree = build_long_form(given, written, facts, release)
+        return _read(tree, written.origin, facts, limits)
     except InvalidKey as error:
-        raise origin.make_error(error.describe(), *error.keys) from None
+        source = _find_source(tree, error.keys)
+        if source and source.file != written.origin.file:
+            raise reject(source, error.describe()) from None
+        raise written.origin.make_error(error.describe(), *error.keys) from None
+
+
+def _find_source(tree: Tree | Value, keys: Sequence[str | int]) -> Source | None:
+    """Return the line from which a key of the long form has its value, or one of its values."""
+    if isinstance(tree, Value):
+        return tree.source if tree.source.line else None
+    if keys:
+        return _find_source(tree.get(str(keys[0]), {}), keys[1:])
+    return next(filter(None, (_find_source(inner, ()) for inner in tree.values())), None)
 
 
 def group_paths(paths: Sequence[str]) -> list[Sequence[str]]:
@@ -73,62 +100,90 @@ def _may_be_description(path: str) -> bool:
     if path == "-" or (os.path.exists(path) and not os.path.isfile(path)):
         return False
     try:
-        return _find_description(path, Limits()) is not None
+        return _find_description(open_text(path, Limits()), Limits()) is not None
     except InvalidInput:  # It gets a result of its own.
         return True
 
 
-def _find_description(source: str | Printed, limits: Limits) -> Document | None:
-    if os.path.isdir(str(source)):
+def _find_description(text: Text, limits: Limits) -> Field | None:
+    """Return the content of a file if it is a description, even with mistakes. Raises InvalidInput."""
+    is_telling = bool(TELLING_KEY.search(text.content))
+    if not is_telling and "apiVersion" in text.content:
         return None
-    documents = read_documents(source, limits)
-    first = next(documents, None)
-    if first is None or not isinstance(first.value, dict) or first.value.keys() & {"kind", "apiVersion", "items"}:
+    try:
+        documents = parse_documents(text, limits)
+    except InvalidInput:
+        if is_telling:
+            raise
         return None
-    if second := next(documents, None):
-        raise second.origin.make_error("expected one document: name the files of other objects in `workloads` or `from`")
+    if not documents:
+        return None
+    first = Field(*documents[0], text)
+    keys = {*first.list_keys()}
+    # The files of other tools share a few keys with ours, such as `endpoint`.
+    if not keys or keys & {"kind", "apiVersion", "items"} or not (is_telling or 2 * len(keys & KEYS) >= len(keys)):
+        return None
+    if len(documents) > 1:
+        raise documents[1].origin.make_error("expected one document: name the files of other objects in `workloads` or `from`")
     for line, key in find_repeated_keys(first.origin.text):
         raise InvalidInput(first.origin.file, first.origin.first_line + line - 1, f"expected the key {key} only once")
     return first
 
 
-def _require_distinct_keys(given: Description) -> None:
-    """Reject what is given twice under keys that differ for YAML."""
-    for component, flags in given.flags.items():
-        for name in flags:
-            if name.startswith("-") and name.lstrip("-") in flags:
-                raise reject_key(("flags", component, name), "expected this flag once, with or without dashes")
+def _has_balanced_candidates(plane: Plane) -> bool:
+    return any(process.endpoint == plane.endpoint for component in ELECTED for process in plane.list_processes(component))
 
 
-def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], limits: Limits) -> ClusterSpec:
-    locate = partial(os.path.join, os.path.dirname(origin.file))
-    found = discover([*sources, *map(locate, given.sources)], limits)
-    _require_distinct_keys(given)
-    flags = found.flags | {
-        (component, name.lstrip("-")): make_flag(value, origin.file, origin.find_line("flags", component, name))
-        for component, own in given.flags.items()
-        for name, value in own.items()
+def _list_harmless(given: Description, plane: Plane) -> Iterator[str]:
+    """Yield the names of the gaps that cannot change a verdict on these failures and limits."""
+    if API_WRITES not in given.require and not (given.require and _has_balanced_candidates(plane)):
+        yield ENDPOINT_TIMERS
+    is_healthy = all(process.health is Health.UP for process in plane.processes)
+    if is_healthy and not given.stories and all(kind.name in OF_MACHINES for kind in _read_kinds(given, plane)):
+        yield TRACK_SCRIPT
+
+
+def _detach(tree: Tree, facts: Facts, workloads: Sequence[str], *, needs_objects: bool) -> Tree:
+    """Return a long form that can be stored anywhere. It has the gaps, and refers only to the files of the workloads."""
+    files = [*dict.fromkeys(manifest.origin.file for manifest in facts.objects)] if needs_objects else []
+    gaps = dict(facts.gaps)
+    if not all(map(os.path.isfile, files)):
+        gaps["workloads"] = ["the objects that came from a pipe (store them in a file, and name it in `from`)"]
+    replaced = {
+        "from": [os.path.abspath(file) for file in files if os.path.isfile(file)],
+        "workloads": [*map(os.path.abspath, workloads)],
+        "unread": gaps,
     }
-    layout = Layout(given, found, flags)
-    plane = layout.plane
-    unmodelled = [text for name, text in layout.doubts.items() if name not in given.ignore]
-    if layout.is_endpoint_guessed and API_WRITES in given.require:
-        unmodelled.append("the endpoint, which the input does not describe (write `endpoint`)")
+    return {key: inner for key, inner in (tree | replaced).items() if inner}
+
+
+def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSpec:
+    locate = partial(os.path.join, os.path.dirname(origin.file))
+    given = convert(strip_sources(tree), Description)
+    plane = build_plane(given, tree)
+    gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
+    gaps += list_unmodelled(plane)
+    harmless = [*_list_harmless(given, plane)]
+    gaps = [(name, text) for name, text in gaps if name not in given.ignore]
+    unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
+    unmodelled = [text for name, text in gaps if name not in harmless and text not in unresolved]
     invariants = tuple(_read_invariants(given, origin))
     workloads = None
     omitted = []
     assumptions = [f"{name} makes no difference" for name in given.ignore]
-    if EVICTION_TIMEOUT in flags:
+    assumptions += dict.fromkeys(facts.assumptions)
+    assumptions += [f"without effect on these failures and limits: {text}" for name, text in gaps if name in harmless]
+    if any(EVICTION_TIMEOUT in process.flags for process in plane.processes):
         assumptions.append("pod-eviction-timeout has no effect, since tolerations decide; current releases reject the flag")
     try:
-        inputs = _read_workloads(given, found, [*map(locate, given.workloads)], invariants, plane.release, limits)
+        inputs = _read_workloads(given, facts, [*map(locate, given.workloads)], invariants, plane.release, limits)
     except OnlyLeftOut as error:
         omitted.append(error.args[2])
     except NoWorkload:
         if given.workloads:
             raise
     else:
-        objects = inputs.objects if found.nodes else _replace_nodes(inputs, given, plane)
+        objects = inputs.objects if facts.nodes else _replace_nodes(inputs, given, plane)
         workloads = Workloads(Problem(objects, None, invariants, strict=True, release=plane.release), limits)
         omitted += [*workloads.omitted, *map(describe, find_unaccepted(inputs.left_out, inputs.accepted, "node_loss"))]
         if "release" not in given.ignore:
@@ -136,7 +191,7 @@ def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], 
         if "webhooks" not in given.ignore:
             unmodelled += workloads.intercepting
         assumptions += workloads.assumptions
-        assumptions += inputs.assumptions if found.nodes else _restate_nodes(inputs, given)
+        assumptions += inputs.assumptions if facts.nodes else _restate_nodes(inputs, given)
     if invariants and not workloads:
         raise invariants[0].make_error("expected `workloads` for an invariant to be about")
     profiles = workloads.profiles if workloads else ()
@@ -151,6 +206,8 @@ def _read(given: Description, origin: Origin, sources: Sequence[str | Printed], 
         tuple(unmodelled),
         tuple(omitted),
         tuple(assumptions),
+        unresolved=tuple(unresolved),
+        long_form=_detach(tree, facts, [*map(locate, given.workloads)], needs_objects=bool(profiles or omitted or invariants)),
     )
     return replace(spec, accepted=read_accepted(given, spec))
 
@@ -180,19 +237,19 @@ def _read_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
 
 
 def _read_workloads(
-    given: Description, found: Discovery, paths: Sequence[str], invariants: Sequence[Invariant], release: Release, limits: Limits
+    given: Description, facts: Facts, paths: Sequence[str], invariants: Sequence[Invariant], release: Release, limits: Limits
 ) -> Inputs:
     """Read the workloads and the objects of a dump. Without Nodes, they get one that suits them. Raises NoWorkload."""
     applications = find_applications(paths, limits) if paths else []
     files = [file for application in applications for file in application.render(limits, None, None)]
     for key, value in (("node-size", given.node_size), ("schedulable-control-plane", given.schedulable_control_plane)):
-        if found.nodes and value is not None:
+        if facts.nodes and value is not None:
             raise reject_key((key,), "expected either this key or the Nodes of a dump, got both")
     try:
         return read_inputs(
-            [*files, _print(found.objects)],
+            [*files, _print(facts.objects)],
             limits,
-            nodes=Nodes() if found.nodes else Nodes(1, 1, given.node_size),
+            nodes=Nodes() if facts.nodes else Nodes(1, 1, given.node_size),
             resources=[kind.plural for invariant in invariants for kind in invariant.kinds],
             release=release,
         )

@@ -114,9 +114,6 @@ class Endpoint:
     """It closes a connection that has carried nothing in either direction for so long, as HAProxy's `timeout server` does."""
     is_timed: bool = True
     """False for a `vip` of which the input names neither the program nor a timer."""
-    settings: Mapping[str, Setting] = field(default_factory=dict, compare=False)
-    """The values from which it was built, for output only."""
-    source: Source | None = field(default=None, compare=False)
 
     @property
     def is_elected(self) -> bool:

@@ -23,6 +23,7 @@ from kubeproof.conformance.failover.caveats import (
     list_split_elections,
     name_some,
 )
+from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.faults import Manner, Schedule
 from kubeproof.conformance.failover.fixes import exceeds, find_fix
@@ -96,7 +97,7 @@ def check_failover(
         for failure in failures:
             show_progress(f"failure {len(results) + 1} of {len(failures)}, {failure.name}")
             limits.check()
-            results.append(checker.check(subject, failure))
+            results.append(checker.check(subject, failure, with_layout=not results))
     except LimitReached as limit:
         gap = Gap(GapKind.LIMIT, f"{limit} after {format_count(len(results), 'failure')}")
         return [*results, report_gap(subject, KIND, gap)]
@@ -117,7 +118,7 @@ class Checker:
         self._limits = limits
         self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
 
-    def check(self, subject: str, failure: Failure) -> Result:
+    def check(self, subject: str, failure: Failure, *, with_layout: bool = False) -> Result:
         """Return one row of the table. Raises LimitReached."""
         started = time.perf_counter()
         spec = self._spec
@@ -130,8 +131,8 @@ class Checker:
             runs.append(self.observe(failure, failure.schedule, len(runs)))
         objections = [*self._check_limits(failure, [*outages.values()], runs), *self._check_invariants(failure, outages)]
         account = Account(checked=[*spec.limits, *[invariant.name for invariant in spec.invariants]])
-        if spec.unmodelled:
-            account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(spec.unmodelled)}")))
+        if unread := [*spec.unmodelled, *spec.unresolved]:
+            account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
         account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
         objections.sort(key=lambda objection: objection.gap is not None)
         for objection in objections:
@@ -152,7 +153,8 @@ class Checker:
             notes=[*list_notes(spec, failure, outages)],
             hazards=[*list_hazards(spec.plane, objects, failure.schedule)],
             assumptions_made=[*list_assumptions(spec)],
-            not_modelled=[*spec.unmodelled, *spec.omitted],
+            not_modelled=[*unread, *spec.omitted],
+            layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
             degraded=[*list_defects(spec.plane)],
             accepted=spec.accepted.get(failure.name) if objections else None,
@@ -224,18 +226,19 @@ class Checker:
         longest = max(group, key=lambda outage: outage.worst.length)
         limit = spec.limits[longest.limit]
         names = [outage.name for outage in group]
+        is_understood = not spec.unmodelled and (longest.limit == LEADER or not spec.unresolved)
         if longest.worst.end == inf:
             # No flag brings a majority back.
-            is_certain = not spec.unmodelled or Bounds(spec.plane, longest.schedule).loses_majority
+            is_certain = is_understood or Bounds(spec.plane, longest.schedule).loses_majority
             extent = "permanently"
         else:
             observed = self._find_witness(failure, longest.schedule, names, runs, limit)
-            is_certain = observed > limit and not spec.unmodelled
+            is_certain = observed > limit and is_understood
             extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}"
             extent += f", unluckiest simulation: {format_seconds(observed)})" if observed else ")"
         cause = f"{_describe_lack(longest.limit, names)} {extent}: {longest.worst.cause}"
         fix = None
-        if failure.name not in spec.accepted and (is_certain or not spec.unmodelled):
+        if failure.name not in spec.accepted and (is_certain or is_understood):
             fix = find_fix(spec, failure, group, self._limits)
         return _Objection(longest.limit, None if is_certain else GapKind.UNSETTLED, names, cause, fix)
 

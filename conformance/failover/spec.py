@@ -9,6 +9,7 @@ from math import inf
 from kubeproof.conformance.failover.description import Description, read_seconds
 from kubeproof.conformance.failover.failures import Failure, Kind, list_failures
 from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.readers.facts import Tree
 from kubeproof.conformance.failover.workloads import Profile, Workloads
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -42,6 +43,10 @@ class ClusterSpec:
     assumptions: tuple[str, ...] = ()
     accepted: Mapping[str, str] = field(default_factory=dict)
     """The failures that may exceed the limits, by their names, with the user's reasons."""
+    unresolved: tuple[str, ...] = ()
+    """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
+    long_form: Tree = field(default_factory=dict)
+    """The description from which the plane was built, with the origin of each value, for output only."""
 
     def list_failures(self, faults: int) -> list[Failure]:
         """Return the rows of the table."""

@@ -16,8 +16,12 @@ class Version(NamedTuple):
 
     release: Release = MIXED.api
     minor: int | None = None
-    is_one_process: bool = False
-    """Whether all components of a node share a process, as in k3s."""
+    distribution: str = "kubeadm"
+
+    @property
+    def is_one_process(self) -> bool:
+        """Whether all components of a node share a process."""
+        return self.distribution == "k3s"
 
     @property
     def label(self) -> str:
@@ -29,12 +33,15 @@ class Version(NamedTuple):
         return difference.applies(self.minor)
 
 
-def parse_version(given: str | float) -> Version:
+def parse_version(given: str | float | None, distribution: str | None = None) -> Version:
     """Read a version as `Release.parse` does, but of any age. Raises ValueError."""
+    version = Version(distribution=distribution or "kubeadm")
+    if given is None:
+        return version
     text = f"{given:.2f}" if isinstance(given, float) else given.strip()  # YAML drops a trailing zero.
     found = re.fullmatch(r"[vV]?1\.(\d{1,3})(\.(\d+|x))?([-+][\w.+-]+)?", text)
     if not found:
-        return Version(Release.parse(text).api)
+        return version._replace(release=Release.parse(text).api)
     minor = int(found[1])
     oldest = int(SUPPORTED[0].partition(".")[2])
-    return Version(Release.parse(f"1.{max(minor, oldest)}"), minor, is_one_process="+k3s" in text)
+    return Version(Release.parse(f"1.{max(minor, oldest)}"), minor, version.distribution)

@@ -20,3 +20,11 @@ def list_clusters(entry: FailoverEntry) -> Iterator[tuple[str, Callable[[Limits]
     faults = 2 if entry.pairs else 1
     for paths in group_paths(entry.files):
         yield " ".join(paths), partial(check_failover, paths, faults=faults, seeds=entry.seeds, release=entry.release)
+
+
+def describe_cluster(entry: FailoverEntry, limits: Limits) -> list[str]:
+    """Return the lines of a description of one control plane. Raises InvalidInput and LimitReached."""
+    from kubeproof.conformance.failover.describing import format_description
+    from kubeproof.conformance.failover.reading import read_spec
+
+    return format_description(read_spec(entry.files, limits, entry.release))

@@ -35,6 +35,7 @@ from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import get_field_label, list_opening_sentences
 from kubeproof.conformance.report.pictures import Picture, draw_result, draw_run
 from kubeproof.conformance.report.placement import format_table
+from kubeproof.conformance.report.plane_drawing import draw_plane
 from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
 from kubeproof.conformance.report.store import format_needs
@@ -155,6 +156,7 @@ def _load_template() -> Any:
         "levels": _scale_levels,
         "outage_charts": outage_charts,
         "outages": outages,
+        "draw_plane": draw_plane,
         "quote": quote,
         "reachable": _name_reachable_hazards,
         "sentences": list_opening_sentences,

@@ -34,6 +34,8 @@ class Endpoint(NamedTuple):
     """Whether a check fails while the server shuts down, as only /readyz does."""
     has_check: bool = True
     """Whether it checks at all. Otherwise each server keeps its share of the new connections."""
+    is_sequential: bool = False
+    """Whether the interval starts at the end of a check, as in HAProxy. Otherwise checks start at a fixed rate."""
 
 
 class Balancer(Process):
@@ -91,7 +93,8 @@ class Balancer(Process):
             self.after(min(READINESS_S, timeout_s), self._conclude, server)
         else:
             self._conclude(server)
-        self.after(self._endpoint.check_every_s, self._check, server)
+        if not self._endpoint.is_sequential:
+            self.after(self._endpoint.check_every_s, self._check, server)
 
     def _is_ready(self, server: ApiServerProcess) -> bool:
         return not self._endpoint.checks_readiness or has_etcd(server)
@@ -103,6 +106,8 @@ class Balancer(Process):
         return responds and self._is_ready(server) and server.name not in self.stopping
 
     def _conclude(self, server: ApiServerProcess) -> None:
+        if self._endpoint.is_sequential:
+            self.after(self._endpoint.check_every_s, self._check, server)
         if self.passes_check(server):
             self._successes[server.name] += 1
             if server.name in self.list_healthy() or self._successes[server.name] >= self._endpoint.check_successes:

@@ -76,6 +76,38 @@ class FailoverHazard(Struct):
     """The command that prints its steps."""
 
 
+class ProcessLayout(Struct):
+    """A process of the control plane, before any failure."""
+
+    component: str
+    """Its component."""
+    machine: str
+    """Its machine."""
+    zone: str
+    """The zone of that, or an empty text."""
+    health: str
+    """`up`, `down` or `unreachable`."""
+    symptom: str
+    """Why it is not up."""
+    uses: list[str]
+    """The machines of the members of etcd, or of the API servers, that it can reach."""
+
+
+class PlaneLayout(Struct):
+    """The control plane as it was understood."""
+
+    processes: list[ProcessLayout]
+    """All but the kubelets."""
+    workers: dict[str, int]
+    """Their number in each zone."""
+    endpoint: str
+    """The kind of the address that users have."""
+    backends: list[str]
+    """The machines that it leads to."""
+    description: str
+    """The output of `--describe`."""
+
+
 class FailoverDetails(Details):
     """The result of `kubeproof failover` for one failure."""
 
@@ -101,3 +133,5 @@ class FailoverDetails(Details):
     """What is wrong with the cluster before any failure."""
     accepted: str | None = None
     """The user's reason, which may be empty, for accepting the excesses of this failure; null if there are none or they count."""
+    layout: PlaneLayout | None = None
+    """The control plane, in the first result of each cluster."""

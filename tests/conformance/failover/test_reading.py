@@ -105,7 +105,7 @@ def test_the_probe_of_an_api_server_is_read(tmp_path, probe, seconds):
 
 def test_a_limit_on_the_writes_of_a_dump_needs_its_endpoint(tmp_path):
     (tmp_path / "limits.yaml").write_text("require: {api-writes: 1h}")
-    [text] = read_spec([*write_dump(tmp_path, KUBEADM), str(tmp_path / "limits.yaml")], Limits()).unmodelled
+    [text] = read_spec([*write_dump(tmp_path, KUBEADM), str(tmp_path / "limits.yaml")], Limits()).unresolved
     assert "the endpoint" in text
 
 

@@ -243,12 +243,12 @@ def test_an_invariant_counts_the_pod_on_the_dead_node(tmp_path, most, verdict):
 @pytest.mark.parametrize(
     ("keys", "reason"),
     [
-        ({"flags": {MANAGER: {"leader-elect": False}}}, "leader-elect of"),
+        ({"flags": {MANAGER: {"leader-elect-resource-lock": "other"}}}, "resource-lock of"),
         ({"flags": {MANAGER: {"node-monitor-grace-perod": "9s"}}}, "grace-perod"),
         ({"flags": {"etcd": {"pre-vote": False}}}, "pre-vote"),
         ({"require": {"pods-replaced": "1h"}}, "no workload"),
         ({"flags": {MANAGER: {"pod-eviction-timeout": "30s"}}}, "was removed"),
-        ({"flags": {"kube-apiserver": {"etcd-servers": "https://192.0.2.1:2379"}}}, "one address for each member"),
+        ({"flags": {"kube-apiserver": {"etcd-servers": "https://192.0.2.1:2379"}}}, "no known member"),
         ({"release": "1.18", "failures": ["silent-machine"], "require": {"api-writes": "5m"}}, "15 minutes"),
         ({"release": "1.25", "fencing": "1m"}, "out-of-service"),
         ({"release": "1.25", "workloads": [make_workload(schedulingGates=[{"name": "a"}])]}, "1.25 lacks"),

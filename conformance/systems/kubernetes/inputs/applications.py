@@ -294,6 +294,8 @@ class Tree:
     charts: list[Path] = field(default_factory=list)
     kustomizations: list[Path] = field(default_factory=list)
     files: list[Path] = field(default_factory=list)
+    others: list[Path] = field(default_factory=list)
+    """The files that are neither YAML nor JSON."""
     ignored: frozenset[Path] = frozenset()
 
 
@@ -329,6 +331,7 @@ def read_tree(root: Path, limits: Limits) -> Tree:
             if kustomization:
                 tree.kustomizations.append(folder)
             names = [file for file in files if file.lower().removesuffix(".gz").endswith(SUFFIXES) and not file.startswith(".")]
+            tree.others += [folder / file for file in sorted({*files}.difference(names))]
             tree.files += [folder / file for file in sorted(names) if folder / file != kustomization]
     return tree
 

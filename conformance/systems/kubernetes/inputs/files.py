@@ -89,7 +89,7 @@ def read_manifests(paths: Iterable[Readable], limits: Limits, *, is_recursive: b
         is_empty = True
         for document in documents:
             is_empty = False
-            for manifest in _unpack(document, "", ""):
+            for manifest in unpack_objects(document):
                 limits.check()
                 yield _relocate(manifest, path)
         if is_empty and not (isinstance(path, Printed) and path.locate):  # A chart may have all its templates switched off.
@@ -152,12 +152,12 @@ def _list_files(path: str | Printed, is_recursive: bool) -> Sequence[str | Print
     return found
 
 
-def _unpack(document: Document, kind: str, api_version: str) -> Iterator[Manifest]:
+def unpack_objects(document: Document, kind: str = "", api_version: str = "") -> Iterator[Manifest]:
     """Yield the objects in a value. `kind` and `api_version` are for the items of an API server's list, which lack them."""
     value, origin = document
     if isinstance(value, list):
         for _, member in document.iter_members():
-            yield from _unpack(member, kind, api_version)
+            yield from unpack_objects(member, kind, api_version)
         return
     if not isinstance(value, dict):
         raise origin.make_error(f"expected {EXPECTED}, got {quote_value(value)}")
@@ -167,13 +167,13 @@ def _unpack(document: Document, kind: str, api_version: str) -> Iterator[Manifes
         if isinstance(metadata := value.get("metadata"), dict) and metadata.get("continue"):
             raise origin.make_error("metadata.continue: expected a whole list, got one page", "metadata", "continue")
         if value["items"]:
-            yield from _unpack(fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version)))
+            yield from unpack_objects(fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version)))
     elif not own_kind and BY_RESOURCE.keys() & value.keys():
         for resource, member in fields.items():
             if member.value and (known := BY_RESOURCE.get(str(resource))):
-                yield from _unpack(member, known.name, known.api_version)
+                yield from unpack_objects(member, known.name, known.api_version)
             elif isinstance(member.value, list) or (isinstance(member.value, dict) and "items" in member.value):
-                yield from _unpack(member, str(resource), "")
+                yield from unpack_objects(member, str(resource), "")
     elif not own_kind and isinstance(value.get("manifest"), str) and "info" in value:
         yield from _read_release(document)
     else:

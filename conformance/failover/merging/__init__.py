@@ -1,0 +1,10 @@
+"""Merges the user's description with the facts of all other files, into the long form of a description.
+
+    machines     which machines there are, and which of them an address means
+    processes    the flags of each process
+    members      where etcd runs, and which members each API server uses
+    endpoints    the address of the API
+    long_form    the entry point
+
+The records are built from the long form alone, and `--describe` prints it. So its output is always the cluster that is checked.
+"""

@@ -1,0 +1,10 @@
+"""Reads the files in which users have their control planes. Each reader adds to the same `Facts`.
+
+    facts  texts  addresses                        what readers collect, and values that know their lines
+    dumps  kubeadm  cluster_api  k3s  talos        machines, processes and flags
+    members                                        etcdctl's member list
+    haproxy  keepalived  kube_vip                  the endpoint
+    installers                                     what is recognised, but not read
+
+These files contain tokens and keys. So a reader copies only the values that it understands, and no message quotes any other.
+"""
