@@ -1,4 +1,4 @@
-"""Measures `kubeproof failover` with all single failures and its default seeds, as processor time of the whole command.
+"""Measures `kubeproof failover` with all single failures as processor time of the whole command: only bounds, and the default.
 
 `small` has three control-plane nodes and six workers in three zones, a Deployment and a StatefulSet. `large` has five
 control-plane nodes, 500 workers and 50 workloads of 3 to 12 replicas with requests. A fifth of them are StatefulSets, and a fifth
@@ -41,20 +41,21 @@ def write_case(name: str, folder: Path) -> Path:
     return folder / "cluster.json"
 
 
-def measure(name: str) -> str:
+def measure(name: str, *options: str) -> str:
     """Return the verdicts and the processor time of a case."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     with tempfile.TemporaryDirectory() as folder:
-        command = [sys.executable, "-m", "kubeproof", "failover", "--json", str(write_case(name, Path(folder)))]
+        command = [sys.executable, "-m", "kubeproof", "failover", "--json", *options, str(write_case(name, Path(folder)))]
         output = subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     results = [json.loads(line) for line in output.splitlines()]
     verdicts = Counter(result["verdict"] for result in results)
     unbounded = sum(bool(times["doubt"]) for result in results for times in result["times"].values())
     seconds = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    return f"{name}: {dict(verdicts)}, {unbounded} times without a bound, {seconds:.1f} s of processor time"
+    return f"{' '.join([name, *options])}: {dict(verdicts)}, {unbounded} times without a bound, {seconds:.1f} s of processor time"
 
 
 if __name__ == "__main__":
     for case in sys.argv[1:] or CASES:
+        print(measure(case, "--seeds", "0"), flush=True)
         print(measure(case), flush=True)

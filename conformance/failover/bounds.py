@@ -8,7 +8,7 @@ timer, and every placement of leaders and connections. docs/reference/control-pl
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import cached_property
+from functools import cache, cached_property
 from math import floor, inf
 from typing import NamedTuple
 
@@ -34,7 +34,7 @@ from kubeproof.conformance.failover.routing import (
     list_dead_backends,
 )
 from kubeproof.conformance.failover.servers import LATENCY_S, PAST_S, STALL_NOTICED_S, ServerBounds, bound_retransmission
-from kubeproof.conformance.systems.election.failover_time import compute_step_down_time, compute_takeover_time
+from kubeproof.conformance.systems.election.failover_time import Timing, compute_step_down_time, compute_takeover_time
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S
 
@@ -196,7 +196,7 @@ class Bounds(ServerBounds):
         """Return the period from an outage of the leader until one candidate, with outages of its own, has the Lease."""
         timing = successor.timers.election
         # A candidate obeys the duration that the leader has written into the Lease.
-        takeover_s = float(compute_takeover_time(timing).last) + LATENCY_S
+        takeover_s = bound_takeover_seconds(timing)
         takeover_s += floor(leader.timers.election.lease_duration) - floor(timing.lease_duration)
         # Whoever has been leader during an outage exits, and competes again only after its restart.
         exit_s = float(compute_step_down_time(timing).last) + self.plane.durations.restart + LATENCY_S
@@ -224,6 +224,12 @@ class Bounds(ServerBounds):
             end = fault.end + bound_retransmission(fault) + LATENCY_S
             periods.append(Period(fault.start, end, f"no other {process.component} can take over"))
         return unite(periods)
+
+
+@cache
+def bound_takeover_seconds(timing: Timing) -> float:
+    """Return the longest time in which a candidate that reaches the API takes a Lease that nobody renews."""
+    return float(compute_takeover_time(timing).last) + LATENCY_S
 
 
 def _describe_wait(leader: Process) -> str:

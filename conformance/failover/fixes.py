@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from fractions import Fraction
-from functools import partial
+from functools import cache, partial
 from itertools import chain, count
 from math import ceil, inf
 from typing import Any
@@ -70,9 +70,17 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
     original = max(outage.worst.length for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
 
+    @cache
+    def apply(*changes: Change) -> tuple[tuple[str, ...], ClusterSpec]:
+        if not changes:
+            return (), spec
+        sentences, before = apply(*changes[:-1])
+        if changed := changes[-1](before):
+            return (*sentences, changed[0]), changed[1]
+        return sentences, before
+
     def bound_outage(changes: Sequence[Change]) -> float:
-        sentences, changed = _apply(spec, changes)
-        key = tuple(sentences)
+        key, changed = apply(*changes)
         if key not in known:
             known[key] = _bound_longest(changed, _list_alike(spec, changed, failure), names, limits)
         return known[key]
@@ -87,11 +95,13 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
             return None
         remark = f"none found for this limit, but for {ceil(target)} s: "
     needed = next(prefix for prefix in prefixes if not exceeds(bound_outage(prefix), target))
+    if not exceeds(bound_outage(needed[-1:]), target):
+        needed = needed[-1:]
     for change in reversed(needed[:-1]):
         fewer = [other for other in needed if other is not change]
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
-    return remark + "; ".join(_apply(spec, needed)[0])
+    return remark + "; ".join(apply(*needed)[0])
 
 
 def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collection[str], limits: Limits) -> float:
@@ -109,15 +119,6 @@ def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collec
 def exceeds(seconds: float, limit: float) -> bool:
     """Whether an outage is too long. One that never ends always is."""
     return seconds > limit or seconds == inf
-
-
-def _apply(spec: ClusterSpec, changes: Sequence[Change]) -> tuple[list[str], ClusterSpec]:
-    sentences = []
-    for change in changes:
-        if changed := change(spec):
-            sentence, spec = changed
-            sentences.append(sentence)
-    return sentences, spec
 
 
 def _list_alike(before: ClusterSpec, after: ClusterSpec, failure: Failure) -> list[Failure]:

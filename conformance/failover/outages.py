@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import permutations
 from math import inf
 
-from kubeproof.conformance.failover.bounds import Bounds
+from kubeproof.conformance.failover.bounds import Bounds, bound_takeover_seconds
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.faults import Fault, Schedule, place_leaders
 from kubeproof.conformance.failover.periods import Period, drop_past, find_longest, finish_work, subtract, unite
@@ -15,11 +15,9 @@ from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, KUBELET, Timers
 from kubeproof.conformance.failover.replacement import POD_COLLECTION_S, Replacements, Shortage
 from kubeproof.conformance.failover.routing import list_dead_backends
-from kubeproof.conformance.failover.servers import LATENCY_S
 from kubeproof.conformance.failover.simulation import NODE_WRITES, Goal, Observation
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss, Profile
-from kubeproof.conformance.systems.election.failover_time import compute_takeover_time
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
@@ -48,6 +46,8 @@ class OutageBound:
     """Why the outage may end later than its periods."""
     missing: int = 0
     """The most pods that a workload may lack at once."""
+    is_missing_certain: bool = False
+    """Whether it lacks so many wherever its pods are, if it lacks any."""
 
     @property
     def worst(self) -> Period:
@@ -138,7 +138,7 @@ def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
     if first is None:
         return outage
     worst = outage.worst
-    takeover_s = float(compute_takeover_time(own.election).last) + LATENCY_S
+    takeover_s = bound_takeover_seconds(own.election)
     end = finish_work(max(worst.start, first.period.end), takeover_s, bounds.bound_writes(plane.get_endpoint(replicas[0]))).end
     if end >= worst.end:
         return outage
@@ -168,8 +168,13 @@ def _bound_workload(
         doubt = doubt or placement.stuck or placement.doubt
     name = format_object_name(profile.ref.kind, profile.ref.name, profile.ref.namespace)
     delay = bounds.bound_route(spec.plane.node_endpoint).doubt
-    missing = profile.replicas if false_losses else replacements.count_missing(profile, shortages)
-    return OutageBound(name, PODS_REPLACED, unite(periods), bounds.schedule, doubt, profile, shortages, delay, missing)
+    outage = OutageBound(name, PODS_REPLACED, unite(periods), bounds.schedule, doubt, profile, shortages, delay)
+    missing = replacements.count_missing(profile, shortages)
+    # The count belongs to the longest cause. A note tells of a shorter time in which healthy nodes may look dead.
+    if missing < profile.replicas and false_losses and find_longest(periods) in false_losses:
+        return replace(outage, missing=profile.replicas)
+    hit = {host for shortage in shortages for host in shortage.fault.hosts}
+    return replace(outage, missing=missing, is_missing_certain=profile.is_placed or missing == 1 or hit >= profile.nodes.keys())
 
 
 def find_loss(spec: ClusterSpec, failure: Failure, faults: Sequence[Fault]) -> Loss:

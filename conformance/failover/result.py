@@ -44,6 +44,7 @@ from kubeproof.conformance.failover.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.simulation import Goal, Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss
+from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
 from kubeproof.conformance.run.details.failover import Excess, FailoverDetails, MissingPods, Outage, OutageTimes
 from kubeproof.conformance.run.findings import Finding, accept
@@ -84,6 +85,7 @@ class _Objection(NamedTuple):
         return Excess(self.property, decide(self.make_account()).verdict, self.outages, self.cause, self.fix)
 
 
+@throttle_collector()
 def check_failover(
     paths: Sequence[str], limits: Limits, *, faults: int = 1, seeds: int = SEEDS, release: str | None = None
 ) -> list[Result]:
@@ -340,10 +342,7 @@ def _summarize(spec: ClusterSpec, outage: OutageBound, runs: Sequence[Outages], 
     doubt = outage.doubt or doubt_times(spec, outage) or ""
     times = OutageTimes(None, _round_up(worst.length), worst.cause, [*map(_convert, outage.periods)], doubt=doubt)
     if outage.limit == PODS_REPLACED and outage.profile:
-        is_known = (
-            bool(outage.shortages) and outage.profile.is_placed and sum(own.pods for own in outage.shortages) >= outage.missing
-        )
-        times.pods = MissingPods(outage.missing, outage.profile.replicas, is_known or outage.profile.replicas == 1)
+        times.pods = MissingPods(outage.missing, outage.profile.replicas, outage.is_missing_certain)
     own = [run[outage.name] for run in runs if outage.name in run]
     if worst.end < inf and own:
         lengths = [find_longest(periods).length for periods in own]

@@ -184,11 +184,7 @@ def _bound_unnoticed(bounds: ServerBounds, endpoint: Endpoint, host: str, period
 
 def _list_lacks_of_etcd(bounds: ServerBounds, server: Process) -> list[Period]:
     """Return the periods in which a server may lose etcd while it has clients."""
-    faults = [
-        fault
-        for fault in bounds.list_faults(server.host, API_SERVER)
-        if fault.manner.ends_processes or fault.end - fault.start > DEAD_CONNECTION_S or fault.component is None
-    ]
+    faults = bounds.list_faults(server.host, API_SERVER)
     return [
         period for period in bounds.storage[server.host] if not any(fault.start <= period.start <= fault.end for fault in faults)
     ]

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from kubeproof.conformance.failover import records
 from kubeproof.conformance.failover.addresses import ElectedAddress, Keepalived, ServiceProxy, Session
 from kubeproof.conformance.failover.faults import Fault, Manner, Schedule
+from kubeproof.conformance.failover.idling import LeanApiServer, QuiescentMember
 from kubeproof.conformance.failover.periods import Period, unite
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health, Timers, Vrrp
@@ -123,10 +124,11 @@ def _shrink(plane: Plane, schedule: Schedule) -> Plane:
     if not hit.isdisjoint((None, ETCD)):
         return plane
     processes = [records.Process(ETCD, ETCD, timers=Timers(etcd_election=IDLE_ELECTION_S))]
+    standbys = [] if hit else plane.list_processes(CONTROLLER_MANAGER)[1:]
     for process in plane.processes:
         if process.component == API_SERVER:
             processes.append(replace(process, members=(ETCD,)))
-        elif process.component != ETCD:
+        elif process.component != ETCD and process not in standbys:
             processes.append(process)
     return replace(plane, processes=tuple(processes))
 
@@ -191,18 +193,22 @@ class _Simulation(Unobserved):
         record = self._plane.get(host, component)
         return record.health if record and component != KUBELET else Health.UP
 
-    def _add_members(self) -> dict[str, EtcdProcess]:
+    def _add_members(self) -> dict[str, QuiescentMember]:
         numbered = dict(enumerate(self._list_records(ETCD), 1))
         peers = [Member(id_, f"etcd-{id_}", (f"https://etcd-{id_}:2380",)) for id_ in numbered]
         members = {}
         for id_, record in numbered.items():
             tick_ms = max(1, round(1000 * record.timers.etcd_election / ELECTION_TICKS))
             options = MemberOptions(ServerOptions(StoreOptions(election_timeout_ms=ELECTION_TICKS * tick_ms)), tick_ms=tick_ms)
-            member = EtcdProcess(id_, Machine(self._world, record.host), self._connections, options, peers)
+            member = QuiescentMember(id_, Machine(self._world, record.host), self._connections, options, peers)
             members[record.host] = self._processes[record.host, ETCD] = member
+        for member in members.values():
+            member.cluster = [*members.values()]
         return members
 
     def _add_servers(self) -> dict[str, ApiServerProcess]:
+        endpoints = [self._plane.service, *[process.endpoint for process in self._plane.processes]]
+        kind = ApiServerProcess if any(endpoint and endpoint.kind == "service" for endpoint in endpoints) else LeanApiServer
         servers = {}
         for number, record in enumerate(self._plane.list_processes(API_SERVER), 1):
             host = record.host
@@ -210,7 +216,7 @@ class _Simulation(Unobserved):
             used = [member for member in record.members if self._get_health(member, ETCD) is Health.UP] or record.members
             stores = [self._members[member].name for member in self._sort(used, ETCD)]
             machine = Machine(self._world, host)
-            servers[host] = self._processes[host, API_SERVER] = ApiServerProcess(
+            servers[host] = self._processes[host, API_SERVER] = kind(
                 f"api-{number}", machine, self._connections, stores, f"192.0.2.{number}", self, release=self._plane.release
             )
         return servers
@@ -230,6 +236,7 @@ class _Simulation(Unobserved):
             else:
                 balancing = Balancing(has_check=False) if endpoint.kind == "single" else endpoint.balancing
                 self._balancers[endpoint] = Balancer(machine, self._connections, servers, balancing, machine.name)
+                self._balancers[endpoint].is_lost = lambda own: self._is_lost(own.name)
         return self._balancers[endpoint]
 
     def _add_client(self, endpoint: Endpoint) -> Component:
@@ -395,6 +402,7 @@ class _Simulation(Unobserved):
             start = self._find_last_start(self._now)
             for endpoint in dict.fromkeys(own for name, own in self._probed.items() if not self._has_recovered(name, start)):
                 self._write(endpoint)
+            self._leave_silent_members()
             self._probe_liveness()
             self._retire_candidates()
             self._pass(STEP_S)
@@ -434,9 +442,6 @@ class _Simulation(Unobserved):
             process = self._processes[key]
             if fault.manner.drops_packets:
                 self._link(process, self._network.cut)
-                patience_s = UNANSWERED_PING_S if self._goal.is_unlucky else UNACKNOWLEDGED_S
-                if isinstance(process, EtcdProcess) and fault.end - fault.start > patience_s:
-                    self._at(fault.start + patience_s, self._leave_member, process)
             if fault.manner is Manner.STALLED and isinstance(process, EtcdProcess):
                 process.sync_ms = round(1000 * min(fault.end - fault.start, self._goal.horizon_s))
             elif fault.manner is Manner.GRACEFUL:
@@ -455,7 +460,7 @@ class _Simulation(Unobserved):
 
     def _is_lost(self, host: str) -> bool:
         is_hit = any(fault.component is None and host in fault.hosts for fault in self._active)
-        return is_hit or self._get_health(host, ENDPOINT) is Health.UNREACHABLE
+        return is_hit or Health.UNREACHABLE in (self._get_health(host, ENDPOINT), self._get_health(host, API_SERVER))
 
     def _is_cut(self, host: str, component: str) -> bool:
         is_hit = any(fault.manner.drops_packets and self._hits(fault, host, component) for fault in self._active)
@@ -466,10 +471,16 @@ class _Simulation(Unobserved):
             if self._is_cut(*key):
                 self._link(process, self._network.cut)
 
-    def _leave_member(self, member: EtcdProcess) -> None:
+    def _leave_silent_members(self) -> None:
+        """End the connections to members that have been silent for long. gRPC never sends on one that it could not open."""
+        patience_s = UNANSWERED_PING_S if self._goal.is_unlucky else UNACKNOWLEDGED_S
         for server in self._servers.values():
-            if server.is_running and server.store == member.name:
-                self._connections.reset(server.name, member.name)
+            if not server.is_running:
+                continue
+            host = self._connections.processes[server.store].machine.name
+            starts = [fault.start for fault in self._active if fault.manner.drops_packets and fault.hits(host, ETCD)]
+            if starts and (server.api is None or self._now >= min(starts) + patience_s):
+                self._connections.reset(server.name, server.store)
 
     def _terminate(self, process: Process) -> None:
         """Give a process a moment to hand over its leadership."""
@@ -562,7 +573,7 @@ class _Simulation(Unobserved):
     def _write(self, endpoint: Endpoint) -> None:
         user = self._users[endpoint]
         assert user.connection
-        request = create(LEASES.path("default"), {"metadata": {"generateName": "probe-"}})
+        request = create(LEASES.path(candidate.NAMESPACE), {"metadata": {"generateName": "probe-"}})
         user.connection.send(request, partial(self._note_write, endpoint))
 
     def _note_write(self, endpoint: Endpoint, response: Response) -> None:

@@ -156,7 +156,10 @@ class ApiServerProcess(Process):
         self._version = caches.version
         self.api = ApiServer(caches, bugs=self.bugs, access=self._access, settings=self._settings)
         self._follow()
-        self._do(bootstrap(self.api, self._context()), lambda _: self._register_now())
+        self._do(self._bootstrap(self.api), lambda _: self._register_now())
+
+    def _bootstrap(self, api: ApiServer) -> Operation[None]:
+        return bootstrap(api, self._context())
 
     def _follow(self) -> None:
         """Watch the store from the last version that was seen."""

@@ -6,7 +6,7 @@ only when the client opens a new one. So a client stays on a failed server until
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from kubeproof.impl.control_plane.api_server import ApiServerProcess
@@ -58,6 +58,8 @@ class Balancer(Process):
         """Whether all new connections go to the first healthy server, as with a virtual address."""
         self.is_down = False
         """Whether it refuses all connections."""
+        self.is_lost: Callable[[Machine], bool] = lambda machine: not machine.is_up
+        """Tells whether a machine fails a ping."""
         self.stopping: set[str] = set()
         """The servers that fail their checks because they shut down (--shutdown-delay-duration), or their machines do."""
         self._stream = machine.world.stream(self.name)
@@ -101,8 +103,9 @@ class Balancer(Process):
 
     def passes_check(self, server: ApiServerProcess) -> bool:
         """Whether a check of a server would succeed now."""
-        is_listening = server.api is not None or not self._endpoint.checks_port
-        responds = is_listening and not self.connections.is_silent(self.name, server.name)
+        if not self._endpoint.checks_port:
+            return not self.is_lost(server.machine)
+        responds = server.api is not None and not self.connections.is_silent(self.name, server.name)
         return responds and self._is_ready(server) and server.name not in self.stopping
 
     def _conclude(self, server: ApiServerProcess) -> None:

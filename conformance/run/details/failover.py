@@ -20,7 +20,7 @@ class MissingPods(Struct):
     """How much of a workload an outage takes. It is down if that is all its replicas."""
 
     most: int
-    """The most pods that it may lack at once."""
+    """The most pods that it may lack at once, by the longest cause of its outage."""
     replicas: int
     """The pods that it should have."""
     certain: bool

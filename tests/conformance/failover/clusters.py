@@ -1,6 +1,7 @@
 """Small clusters for the tests of `kubeproof failover`."""
 
 import json
+from dataclasses import replace
 
 from kubeproof.conformance.failover.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
@@ -45,3 +46,12 @@ def read(folder, workloads=(), **keys):
 
 def check(folder, workloads=(), seeds=0, faults=1, **keys):
     return check_failover([write(folder, workloads, **keys)], Limits(), seeds=seeds, faults=faults)
+
+
+def change(spec, component, hosts, **fields):
+    """Return a cluster in which the records of a component on some machines have other values."""
+    processes = tuple(
+        replace(process, **fields) if process.component == component and process.host in hosts else process
+        for process in spec.plane.processes
+    )
+    return replace(spec, plane=replace(spec.plane, processes=processes))
