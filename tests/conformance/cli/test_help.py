@@ -33,7 +33,7 @@ CATALOGUES = """
     systems.etcd.simulation.simulate:ALWAYS_CHECKED systems.raft.interaction.runner:PROPERTIES systems.raft.trace:PROPERTIES
     systems.raft.simulation.registry:BUGS K.logs.facts.properties:PROPERTIES K.logs.ordinary:NEEDS K.logs.rules.hazards:TOLERATED
     K.manifests.accepted:PSEUDO_PROPERTIES K.manifests.properties:PROPERTIES K.manifests.traffic:HAZARDS K.manifests.wiring:WIRING
-    K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
+    K.manifests.risks:FACTS K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
 """.replace("K.", "systems.kubernetes.")
 
 

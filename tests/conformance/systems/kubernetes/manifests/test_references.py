@@ -135,8 +135,8 @@ def test_the_secret_of_an_additional_workload_is_assumed_but_not_that_of_a_repla
     user = NAMED["Secret"]("token")
     synced = plain("SecretProviderClass", "secrets-store.csi.x-k8s.io/v1", spec={"secretObjects": [{"secretName": "token"}]})
     assert not read_versions([other, user], [other]).risks
-    assert read_versions([user], [other]).risks
-    assert not read_versions([user, synced], [other]).risks
+    assert [risk.code for risk in read_versions([user], [other]).risks] == ["absent", "removed"]
+    assert [risk.code for risk in read_versions([user, synced], [other]).risks] == ["removed"]
 
 
 @pytest.mark.long
