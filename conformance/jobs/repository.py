@@ -94,10 +94,11 @@ class Verification:
         skipped: tuple[str, ...] = ()
         if self.base and project.manifests:
             from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+            from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS
             from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
             from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 
-            skipped = (*PROPERTIES, *WIRING, *HAZARDS, *project.invariants)
+            skipped = (*PROPERTIES, *WIRING, *HAZARDS, *FACTS, *project.invariants)
         return Requirements((*project.require, *properties), is_single, skipped)
 
     def generate_jobs(self, resources: ExitStack) -> Iterator[Job]:

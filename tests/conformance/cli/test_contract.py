@@ -12,11 +12,17 @@ from kubeproof.conformance.cli.main import cli
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import annotated_places, write
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application, make_kustomization, make_remote_release
+from tests.conformance.systems.kubernetes.inputs.test_gitops import (
+    make_application,
+    make_kustomization,
+    make_remote_release,
+    needs_kustomize,
+)
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.applications import MOUNTS_CLAIM, SETTINGS, USES_SETTINGS, claim
 from tests.conformance.systems.kubernetes.manifests.test_changing import plain, service, web
 from tests.conformance.systems.kubernetes.manifests.test_fields import GATED, change, grant, ingress, mount, route
+from tests.conformance.systems.kubernetes.manifests.test_gateways import attach
 
 pytestmark = pytest.mark.long
 REJECTED = SETTINGS | {"data": {"mode": 1}}
@@ -37,6 +43,10 @@ def use_secret(name):
     return web(envFrom=[{"secretRef": {"name": name}}])
 
 
+def list_cases(cases, *quick):
+    return [pytest.param(name, marks=() if name in quick else pytest.mark.slow) for name in cases]
+
+
 def propose(old, new):
     commit({"all.yaml": yaml.safe_dump_all(old)})
     write({"all.yaml": yaml.safe_dump_all(new)})
@@ -54,6 +64,8 @@ def check(forbid=(), accept=()):
 FACTS = {
     "rejected without workloads": ("objects_accepted", [SETTINGS], [REJECTED]),
     "beside an old rejection": ("objects_accepted", [REJECTED], [REJECTED, rename(REJECTED, "other")]),
+    "beside a variable": ("objects_accepted", [SETTINGS], [change(ingress(80000), rules=[{"host": "a.${DOMAIN}"}])]),
+    "misspelt Gateway": ("names_resolve", attach(), [attach()[0], change(attach()[1], parentRefs=[{"name": "egde"}])]),
     "empty tag": ("containers_created", [web()], [web("")]),
     "renamed Service": ("names_resolve", [service(), route()], [rename(service(), "front"), route()]),
     "misspelt backend": ("names_resolve", [service(), route()], [service(), route("wbe")]),
@@ -80,7 +92,7 @@ TOLERATED = {
 }
 
 
-@pytest.mark.parametrize("name", FACTS)
+@pytest.mark.parametrize("name", list_cases(FACTS, "beside an old rejection", "empty tag", "renamed Service", "pruned claim"))
 def test_a_fact_blocks(name):
     property_, old, new = FACTS[name]
     propose(old, new)
@@ -92,13 +104,13 @@ def test_a_fact_is_accepted_by_its_property_or_its_former_class():
     assert [check(accept=[name])[0] for name in ("objects_accepted", "unmodelled", "withdrawn")] == [0, 0, 1]
 
 
-@pytest.mark.parametrize("name", HARMLESS)
+@pytest.mark.parametrize("name", list_cases(HARMLESS, "another message for an old fact", "a Secret moves to an operator"))
 def test_a_harmless_change_is_checked_and_passes(name):
     propose(*HARMLESS[name])
     assert check() == (0, "", 1)
 
 
-@pytest.mark.parametrize("name", TOLERATED)
+@pytest.mark.parametrize("name", list_cases(TOLERATED, "withdrawn"))
 def test_a_class_blocks_only_if_it_is_forbidden_and_not_accepted(name):
     propose(*TOLERATED[name])
     assert [check()[0], check([name])[0], check([name], [name])[0]] == [0, 2, 0]
@@ -134,6 +146,7 @@ def test_no_property_of_a_changed_custom_owner_holds():
     assert "Cache cache" in comparison["not_modelled"][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "faulty",
     [[web(), rename(service(), "<NAME>")], [web(colour="red")], [web(), service(80), service(81)]],
@@ -153,6 +166,7 @@ def test_an_object_that_is_invalid_on_both_sides_is_not_checked():
 
 
 ACROSS = {
+    "a server-side apply": ("objects_accepted", [[web()], []], [[change(web(), strategy={"type": "Recreate"})], []]),
     "a moved ConfigMap": ("", [[web(**USES_SETTINGS), SETTINGS], []], [[web(**USES_SETTINGS)], [SETTINGS]]),
     "a claim that stays": ("", [[web(pod=MOUNTS_CLAIM)], [claim()]], [[web()], [claim()]]),
     "a renamed Service": ("names_resolve", [[web(), service()], [route()]], [[web(), rename(service(), "a")], [route()]]),
@@ -164,8 +178,9 @@ ACROSS = {
 }
 
 
-@pytest.mark.parametrize("name", ACROSS)
-def test_names_are_followed_across_applications(name):
+@pytest.mark.parametrize("name", list_cases(ACROSS, "a moved ConfigMap"))
+@needs_kustomize
+def test_changes_of_two_kustomizations_of_flux(name):
     violated, *versions = ACROSS[name]
     owners = {"flux/all.yaml": make_kustomization("a") + make_kustomization("b")}
     for save, (own, others) in zip((commit, write), versions, strict=True):
@@ -181,6 +196,7 @@ def test_a_warning_is_folded_and_annotated_and_takes_no_blame():
     assert ["from 2Gi to 1Gi" in part for part in Path("out.md").read_text().split("<details>")] == [False, True]
 
 
+@needs_kustomize
 def test_a_removed_application_is_annotated():
     files = {f"{name}/all.yaml": yaml.safe_dump(rename(web(), name)) for name in "ab"}
     commit(files | {"flux/all.yaml": make_kustomization("a") + make_kustomization("b")})

@@ -132,6 +132,9 @@ class Base:
                 self._unchanged.append(new)
                 continue
             self._changed.append(application.name)
+            for refusal in found.refusals:
+                if refusal not in refusals:
+                    self.unchecked.append(f"the sync of {application.name}, as in the base: {refusal.problem}")
             if not application.files and needs_values((old or new).application):
                 versions.append(self._fill_placeholders(application, new, old, settings, limits))
             elif old is None:

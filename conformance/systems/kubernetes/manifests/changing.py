@@ -136,8 +136,8 @@ def describe_change(change: Change, old: AppVersion, new: AppVersion) -> Iterato
             yield f"the last manifest of {after.ref}, which the dump lacks, had no replicas: otherwise this one sets them to 1"
 
 
-def note_server_side_apply(old: AppVersion, new: AppVersion) -> Iterator[str]:
-    """Yield the updates that only server-side apply rejects.
+def find_strategy_conflicts(old: AppVersion, new: AppVersion) -> Iterator[tuple[Found, str]]:
+    """Yield the Deployments whose update only server-side apply rejects, each with the rest of a sentence about it.
 
     It keeps a defaulted `rollingUpdate`, which no manager owns. Kubernetes 1.34.3 does so even if the manifest sets it to null.
     """
@@ -151,9 +151,12 @@ def note_server_side_apply(old: AppVersion, new: AppVersion) -> Iterator[str]:
         strategy = get_mapping(get_mapping(read_last_applied(before) or {}, "spec"), "strategy")
         if not strategy.get("rollingUpdate"):
             yield (
-                f"{after.ref} changes to Recreate, which server-side apply (Helm 4, Flux, kubectl apply --server-side) rejects "
-                "while it has a defaulted rollingUpdate: first release a version that sets maxSurge and maxUnavailable, "
-                "or change the strategy once with kubectl patch and `rollingUpdate: null`"
+                after,
+                (
+                    "changes to Recreate, which server-side apply (Helm 4, Flux, kubectl apply --server-side) rejects "
+                    "while it has a defaulted rollingUpdate: first release a version that sets maxSurge and maxUnavailable, "
+                    "or change the strategy once with kubectl patch and `rollingUpdate: null`"
+                ),
             )
 
 

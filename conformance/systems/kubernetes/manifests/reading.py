@@ -43,10 +43,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     find_demanding,
+    find_strategy_conflicts,
     is_pruned,
     keeps_replicas,
     merge_workloads,
-    note_server_side_apply,
     require_updates,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
@@ -239,7 +239,7 @@ def read_inputs(
         former_change=former.change,
         stand_ins=tuple(expansion.stand_ins),
         left_out=tuple(left_out),
-        notes=tuple(note_server_side_apply(*versions)),
+        notes=tuple(f"{found.ref} {text}" for found, text in find_strategy_conflicts(*versions)),
         deployer=deployer,
         risks=current.risks,
         inherited={*[risk.key for risk in former.risks], *(written.keys() - changed)},

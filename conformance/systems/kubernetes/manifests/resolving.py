@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference, find_scale_target
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import EXTERNAL
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, exists_everywhere, may_have
-from kubeproof.conformance.systems.kubernetes.manifests.changing import find_claims, is_pruned
+from kubeproof.conformance.systems.kubernetes.manifests.changing import find_claims, find_prunable, is_pruned
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Missing
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect, Risk, locate
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import AUTOSCALERS_ACTIVE, SCALABLE
@@ -57,7 +57,11 @@ def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref,
             # The Secrets of an additional workload are treated like those of a new application.
             is_first = not old or (target.kind == "Secret" and user not in former and former.keys() <= needs.keys())
             if old and _has(old, target):
-                if user.kind == AUTOSCALER and target in old.by_ref and is_pruned(old.by_ref[target]):
+                if (
+                    user.kind == AUTOSCALER
+                    and target in old.by_ref
+                    and (is_pruned(old.by_ref[target]) or target in find_prunable(old, new))
+                ):
                     advice = "remove the autoscaler, or name the workload that replaces its target"
                     resolution.missing.append(
                         Missing(Reference(target), f"the change removes {target}", user=user, advice=advice)

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.names import (
     find_pruned_claims,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import find_rejections
-from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import find_dead_ends
+from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import find_dead_ends, find_lacking_metrics_ports
 from kubeproof.conformance.systems.kubernetes.manifests.fields.withdrawals import find_withdrawals
 from kubeproof.conformance.systems.kubernetes.manifests.ordering import Ordering
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
@@ -62,18 +62,15 @@ def review(
     if resolution.assumed:
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
     pruned = find_pruned(old, new) if old else set()
-    risks = [_soften_if_new(risk, old) for risk in (*find_risks(new, deployer), *find_unserved_routes(new))]
-    risks += [
-        *resolution.risks,
-        *find_rejections(old, new, deployer, decoder),
-        *find_dead_ends(old, new, {*pruned, *find_prunable(old or new, new)}, is_external),
-    ]
-    if old and pruned:
-        risks += find_broken_names(new, pruned, is_external)
-        risks += find_pruned_claims(old, new, pruned)
-        risks += find_deserted_services(old, new, pruned)
+    removed = {*pruned, *find_prunable(old or new, new)}
+    contradictions = [*find_risks(new, deployer), *find_unserved_routes(new), *find_lacking_metrics_ports(new)]
+    risks = [_soften_if_new(risk, old) for risk in contradictions]
+    risks += [*resolution.risks, *find_rejections(old, new, deployer, decoder), *find_dead_ends(old, new, removed, is_external)]
     if old and old is not new:
-        risks += find_withdrawals(old, new, pruned)
+        risks += find_broken_names(old, new, removed, is_external)
+        risks += find_pruned_claims(old, new, pruned)
+        risks += find_deserted_services(old, new, removed)
+        risks += find_withdrawals(old, new, removed)
     distinct = {risk.key: risk for risk in risks}
     return Review(replace(change, missing=tuple(missing)), tuple(distinct.values()), tuple(assumptions))
 

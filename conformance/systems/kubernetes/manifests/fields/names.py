@@ -38,15 +38,32 @@ KINDS_BY_FIELD: dict[tuple[str, ...], str] = {
 """What a field names by default, by the last two names of its path."""
 
 
-def find_broken_names(new: AppVersion, pruned: Collection[Ref], is_external: Callable[[Ref, Ref], bool]) -> Iterator[Risk]:
-    """Yield a fact for each name of a pruned object."""
+def find_broken_names(
+    old: AppVersion, new: AppVersion, pruned: Collection[Ref], is_external: Callable[[Ref, Ref], bool]
+) -> Iterator[Risk]:
+    """Yield a fact for each name of a pruned object, and for each route that leaves its Gateway for an absent one."""
     # An object of a cluster-wide kind is only taken to have a namespace, and survives a move to another.
     shared = {(ref.kind, ref.name) for ref in new.providers if ref.kind.startswith("Cluster")}
     for ref, manifest in new.given:
         for keys, target in _list_names(ref, manifest):
-            if target in pruned and (target.kind, target.name) not in shared and not is_external(target, ref):
+            if target in new.providers or (target.kind, target.name) in shared or is_external(target, ref):
+                continue
+            if target in pruned:
                 text = f"it names {target}, which the change removes"
                 yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "pruned", target)
+            elif "parentRefs" in keys and (former := _find_left_gateway(old, new, ref, target)):
+                text = f"it names {target}, which neither version has, instead of {former}"
+                yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "replaced", target)
+
+
+def _find_left_gateway(old: AppVersion, new: AppVersion, route: Ref, target: Ref) -> Ref | None:
+    if route not in old.unread or route not in new.unread:
+        return None
+    before = {ref for _, ref in _list_names(route, old.unread[route])}
+    after = {ref for _, ref in _list_names(route, new.unread[route])}
+    if target in before:
+        return None
+    return min((ref for ref in before - after if ref.kind == target.kind and ref in new.providers), default=None)
 
 
 def find_pruned_claims(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) -> Iterator[Risk]:

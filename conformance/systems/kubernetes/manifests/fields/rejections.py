@@ -5,6 +5,7 @@ These are certain facts, and not invalid input, so that the workloads beside the
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 
@@ -16,7 +17,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
+from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
+from kubeproof.conformance.systems.kubernetes.manifests.changing import find_strategy_conflicts
 from kubeproof.conformance.systems.kubernetes.manifests.releases import require_valid
 from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -27,6 +30,7 @@ VALIDATED = BY_RESOURCE.keys() - {"customresourcedefinitions"}
 """Definitions are generated, and so large that only `--release` validates them."""
 REPEATED = re.compile(r'"(?:env|envFrom|args|volumes|volumeMounts|ports|containers|initContainers|securityContext|annotations)"')
 """The fields whose repetition loses what the first one lists."""
+DOMAIN_VARIABLE = re.compile(r"(?<=\.)\$\{\w+\}")
 PLACEHOLDER = re.compile(r"\$\{|<[\w:/#-]+>|ENC\[|ref\+")
 
 
@@ -35,6 +39,10 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
     server = admission.start_server(decoder.release)
     decoder = Decoder(is_strict=decoder.is_strict, release=decoder.release)
     late_kinds = [*_list_late_kinds(old, new)] if deployer.tool == "helm" else []
+    if old and deployer.tool == "flux":
+        for found, text in find_strategy_conflicts(old, new):
+            if not has_annotation(found.value, {"kustomize.toolkit.fluxcd.io/force": "enabled"}):
+                yield make_fact(OBJECTS_ACCEPTED, found.ref, locate(found.origin, "spec", "strategy"), f"it {text}", "strategy")
     for ref, manifest in new.given:
         if "uid" in manifest.metadata or not is_applied(manifest.value, deployer) or _may_be_fallback(manifest):
             continue
@@ -104,6 +112,8 @@ def _list_late_kinds(old: AppVersion | None, new: AppVersion) -> Iterator[object
 
 def _validate(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifest) -> None:
     """Raise InvalidInput if the server rejects a built-in object for its own content. An error never quotes a Secret."""
+    if ref.kind == "Ingress":  # A host such as shop.${DOMAIN} must not hide a mistake in another field.
+        manifest = Manifest(json.loads(DOMAIN_VARIABLE.sub("example", json.dumps(manifest.value))), manifest.origin)
     is_unfinished = ref.kind != "ConfigMap" and PLACEHOLDER.search(str(manifest.value))
     if "sops" in manifest.value or is_unfinished or not (kind := versions.resolve_kind(manifest, VALIDATED)):
         return

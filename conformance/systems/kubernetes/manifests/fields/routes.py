@@ -37,11 +37,7 @@ def find_dead_ends(
 ) -> Iterator[Risk]:
     """Yield a risk for each Service or port that an object names, and that the input lacks."""
     for ref, manifest in new.unread.items():
-        if "uid" in manifest.metadata:
-            continue
-        if ref.kind == "ServiceMonitor":
-            yield from _check_monitor(new, ref, manifest)
-        if not ROUTING.search(ref.kind):
+        if "uid" in manifest.metadata or not ROUTING.search(ref.kind):
             continue
         for keys, wanted, port in list_backends(ref, manifest):
             if service := _find_service(new, wanted):
@@ -96,6 +92,13 @@ def _explain_break(old: AppVersion, new: AppVersion, pruned: Collection[Ref], ro
     if replaced and wanted not in before:
         return f"which neither version has, instead of {replaced[0]}"
     return ""
+
+
+def find_lacking_metrics_ports(version: AppVersion) -> Iterator[Risk]:
+    """Yield a fact for each port that a ServiceMonitor names, and that the Services which it selects lack."""
+    for ref, manifest in version.unread.items():
+        if ref.kind == "ServiceMonitor" and "uid" not in manifest.metadata:
+            yield from _check_monitor(version, ref, manifest)
 
 
 def _check_monitor(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator[Risk]:

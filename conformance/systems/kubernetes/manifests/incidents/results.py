@@ -28,10 +28,12 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import VALIDATED
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import (
     build_account,
@@ -60,6 +62,7 @@ from kubeproof.conformance.workers.executor import Executor, InProcess
 KIND = "manifests"
 NEW_VERSION_SHARE = 0.7
 """The part of the time that the search of a change may use. The rest is for finding out which violations are new."""
+VALIDATED_KINDS = {BY_RESOURCE[resource].name for resource in VALIDATED}
 RUNS_MAX = 20
 """Each Run has all objects, so only this many violations of an event get one."""
 
@@ -97,7 +100,9 @@ def check_manifests(
     if LEFT_OUT in inputs.forbidden and (events or not outcomes):
         outcomes = [*exploration.outcomes]
     if not outcomes:
-        outcomes = [Outcome("install", (RENDERED, OBJECTS_ACCEPTED))]
+        # Custom objects and their definitions are not validated.
+        is_validated = any(ref.kind in VALIDATED_KINDS for ref in inputs.changed)
+        outcomes = [Outcome("install", (RENDERED, OBJECTS_ACCEPTED) if is_validated else (RENDERED,))]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     checked = {name for outcome in outcomes for name in outcome.checked}
     omitted += [f"the invariant {each.name}: it applies to no event" for each in problem.invariants if each.name not in checked]
