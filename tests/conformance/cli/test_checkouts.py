@@ -69,8 +69,8 @@ def test_what_git_ignores_is_checked_only_if_it_is_named(root):
     ("image", "value"),
     [
         ('{{ required "Give \\"it\\"." .Values.key }}', 'key: ""'),
-        ('"{{ .Values.image }}:1"', 'image: ""'),
-        ("{{ .Values.key }}", "key: <your image>"),
+        pytest.param('"{{ .Values.image }}:1"', 'image: ""', marks=pytest.mark.slow),
+        pytest.param("{{ .Values.key }}", "key: <your image>", marks=pytest.mark.slow),
     ],
     ids=["required", "empty", "marked"],
 )
@@ -89,6 +89,7 @@ def test_a_placeholder_hides_no_workload(image, value):
     assert verify() in (1, 3), "a value that becomes a placeholder is not filled in"
 
 
+@pytest.mark.slow
 @needs_kustomize
 def test_a_remote_chart_fails_only_as_lost_coverage():
     def make_overlay(*versions):

@@ -71,7 +71,7 @@ def read_kustomization(folder: Path) -> dict[str, Any]:
         if not isinstance(document.value, dict):
             raise document.origin.make_error("expected the fields of a kustomization")
         usual = {name.casefold(): name for name in FIELDS}
-        return {usual.get(name.casefold(), name): part for name, part in document.value.items()}
+        return {usual.get(name.casefold()) or name: part for name, part in document.value.items()}
     return {}
 
 

@@ -109,8 +109,8 @@ class Overlay:
                     self._omit(
                         folder, "helmCharts", entry, f"the chart {wanted.name} is not on this machine; run `{command}` first"
                     )
-            for entry in list_texts(value, "generators"):
-                self._replace_generator(folder, entry)
+            for generator in list_texts(value, "generators"):
+                self._replace_generator(folder, generator)
         if self._problems:
             for folder, value in self._kustomizations.items():
                 if value.get("kind") == "Component" or self._problems.keys() & read_parts(folder, value).folders:

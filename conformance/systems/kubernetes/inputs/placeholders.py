@@ -38,7 +38,7 @@ def needs_values(rendered: Application) -> bool:
 def read_values(chart: Chart | None) -> Json:
     """Return the defaults of a chart, with its files of values."""
     values: Json = {}
-    for file in (Path(chart.folder, VALUES), *chart.values) if chart else ():
+    for file in (f"{chart.folder}/{VALUES}", *chart.values) if chart else ():
         for document in read_mappings(Path(file)):
             values = merged(values, document) if values else document
     return values

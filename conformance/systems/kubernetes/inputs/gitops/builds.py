@@ -81,7 +81,7 @@ class Repository:
     @cached_property
     def argo_settings(self) -> list[bytes]:
         """The texts that give Argo CD options for kustomize: its ConfigMap, a patch for that, or values of its chart."""
-        texts = []
+        texts: list[bytes] = []
         for file in self.files:
             if file.suffix in (*SUFFIXES, ".tf") and file.is_file():
                 with suppress(OSError):

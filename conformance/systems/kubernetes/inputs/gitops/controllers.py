@@ -66,7 +66,7 @@ def find_unknown_fields(owner: Manifest, known: Mapping[Ref, Manifest]) -> Itera
         *above, name = keys
         path = ".".join(key for key in above if isinstance(key, str))
         if path in fields and isinstance(name, str) and name not in fields[path] and value is not None:
-            problem = f"{owner}: {format_field_path(keys)}: Flux does not know this field; move or remove it"
+            problem = f"{owner}: {format_field_path(keys)}: Flux does not know this field; correct it"
             cause = Ref(owner.value["kind"], "", f"{path}.{name}")
             line = owner.origin.find_line(*keys)
             yield Refusal(cause, owner.origin.file, line, problem, is_certain=bool(schema), is_of_cluster=True)

@@ -20,6 +20,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, get_mapping, list_mappings, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, Build, decode_spec, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import find_post_render_strategy, is_substitution_strict
@@ -226,15 +227,30 @@ def _add_folder(build: Build, spec: _Kustomization, folder: Path) -> None:
         kustomization,
         components=[path for path in spec.components if build.resolve(path, folder, is_required=is_required).exists()],
     )
-    overlay = build.add_overlay(folder, kustomization)
+    try:
+        overlay = build.add_overlay(folder, kustomization)
+    except InvalidInput as error:
+        raise _locate_error(build, files) or error from None
     if overlay.has_plugins or overlay.parts.charts:
         build.refuse(build.owner, "Flux runs kustomize without plugins and helmCharts; use its decryption, or a HelmRelease")
     _restore_lines(build, files)
 
 
+def _locate_error(build: Build, files: Iterable[Path]) -> InvalidInput | None:
+    """Return the error of the first file that has something else than objects. That of kustomize has no line."""
+    try:
+        for file in filter(Path.is_file, files):
+            for value, origin in read_documents(str(file), build.repository.limits):
+                if value and not get_mapping(value).get("kind"):
+                    return origin.make_error("expected an object, since Flux applies all YAML here; add it to .sourceignore")
+    except InvalidInput as error:
+        return error
+    return None
+
+
 def _restore_lines(build: Build, files: Iterable[Path]) -> None:
     """Let the objects that kustomize has not changed keep the line of each field."""
-    written = {}
+    written: dict[Ref, Manifest] = {}
     for file in filter(Path.is_file, files):
         with suppress(InvalidInput):
             written |= {refer_to(each): each for each in read_manifests([str(file)], build.repository.limits)}

@@ -111,6 +111,10 @@ def test_flux_builds_an_empty_folder(files):
     assert not follow(files | {"root.yaml": make_kustomization("none", targetNamespace="")})
 
 
+def test_stray_yaml_is_reported_at_its_line():
+    assert deploy(make_kustomization("web"), PLAIN | {"web/notes.yaml": "\na: b"}).error.args[:2] == ("web/notes.yaml", 2)
+
+
 def test_flux_reads_hidden_folders():
     assert list_objects(deploy(make_kustomization("web"), PLAIN | {"web/.made/a.yaml": BUDGET}), "PodDisruptionBudget")
 
