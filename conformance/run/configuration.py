@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import cache
 from typing import Any, TypeVar
 
 import msgspec
@@ -53,7 +54,13 @@ class InvalidKey(InvalidInput):
 
 def convert(value: Any, type_: type[Decoded]) -> Decoded:
     """Convert a parsed value to a Struct. Raises InvalidKey."""
-    return msgspec.convert(_normalize(value, inspect.type_info(type_), ()), type_)
+    return msgspec.convert(_normalize(value, _inspect_type(type_), ()), type_)
+
+
+@cache
+def _inspect_type(type_: Any) -> inspect.Type:
+    """Return the declaration of a type. msgspec evaluates all its annotations, which takes longer than a conversion."""
+    return inspect.type_info(type_)
 
 
 def _normalize(value: Any, type_: inspect.Type, keys: Keys) -> Any:
