@@ -25,10 +25,15 @@ SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects",
 def imported_modules(source: str) -> Iterator[str]:
     """Absolute names of everything that a source text imports; a relative import yields its leading dots."""
     for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.Import):
-            yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            yield "." * node.level + (node.module or "")
+        yield from _list_imported(node)
+
+
+def _list_imported(node: ast.AST) -> list[str]:
+    if isinstance(node, ast.Import):
+        return [alias.name for alias in node.names]
+    if isinstance(node, ast.ImportFrom):
+        return ["." * node.level + (node.module or "")]
+    return []
 
 
 # ---- models and impl
@@ -136,7 +141,7 @@ def _imported_names(source: str) -> Iterator[str]:
             yield from (f"{node.module}.{alias.name}" for alias in node.names)
         elif isinstance(node, ast.Constant) and isinstance(node.value, str) and CODE.fullmatch(node.value):
             yield f"kubeproof.{node.value}"  # a row of the catalogue
-    yield from (name for name in imported_modules(source) if name != "kubeproof.conformance.systems")
+        yield from (name for name in _list_imported(node) if name != "kubeproof.conformance.systems")
 
 
 def wrong_ways(folders: Mapping[str, set[str]]) -> list[str]:

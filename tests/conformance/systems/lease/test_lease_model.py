@@ -181,14 +181,20 @@ def with_key(lease_id: int) -> Member:
             Client(1, End.LIVES, (Keepalive(Result.NOT_FOUND, was_granted=True),)),
             Client(1, End.GIVEN_UP, (Keepalive(Result.NOT_FOUND, was_granted=True),)),
         ),
-        ("leases_are_of_log", member(leases=()), member()),
-        ("keys_go_with_leases", with_key(9), with_key(1)),
         ("no_write_of_a_former_owner", Resource(disordered=True), Resource()),
     ],
 )
 def test_what_is_wrong_breaks_a_property(broken: str, by: Local, right: Local) -> None:
     assert not ALWAYS[broken].holds(by)
     assert ALWAYS[broken].holds(right)
+
+
+@pytest.mark.long
+def test_a_wrong_member_breaks_a_property() -> None:
+    assert not ALWAYS["leases_are_of_log"].holds(member(leases=()))
+    assert ALWAYS["leases_are_of_log"].holds(member())
+    assert not ALWAYS["keys_go_with_leases"].holds(with_key(9))
+    assert ALWAYS["keys_go_with_leases"].holds(with_key(1))
 
 
 def test_two_owners_break_a_property() -> None:
