@@ -14,11 +14,11 @@ import click
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, point_to_manual
-from kubeproof.conformance.cli.completion import make_completer, make_id_completer
+from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.conform_apiserver import apiserver
 from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
-from kubeproof.conformance.cli.options import print_listing
+from kubeproof.conformance.cli.options import forbid_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.operators.options import Options
@@ -69,14 +69,7 @@ def _add_command(name: str, example: str) -> None:
     )
     @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
     @click.option("--scripts", is_flag=True, help="Run the scripts that test the reference, by default without faults.")
-    @click.option(
-        "--forbid",
-        "forbids",
-        multiple=True,
-        metavar="HAZARD",
-        shell_complete=make_id_completer("hazard", manual.HAZARDS),
-        help="Count this hazard as a violation. Repeatable.",
-    )
+    @forbid_option
     @click.option(
         "--custom-controller",
         "custom",
@@ -97,7 +90,7 @@ def _add_command(name: str, example: str) -> None:
         command: tuple[str, ...],
         is_listing: bool,
         scripts: bool,
-        forbids: tuple[str, ...],
+        forbid: tuple[str, ...],
         custom: tuple[str, ...],
         no_flags: bool,
         generate: int | None,
@@ -122,7 +115,7 @@ def _add_command(name: str, example: str) -> None:
             plans=[*plans],
             command=[*command],
             no_flags=no_flags,
-            forbid=[*forbids],
+            forbid=[*forbid],
             custom_controllers=[*custom],
             scripts=scripts,
             generate=generate,

@@ -9,11 +9,10 @@ from typing import Any
 import click
 import msgspec
 
-from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.durations import Seconds
-from kubeproof.conformance.cli.options import add_engine_options, create_out_folder, make_list_option
+from kubeproof.conformance.cli.options import add_engine_options, create_out_folder, forbid_option, make_list_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.apiserver import make_api_server_job
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -80,13 +79,7 @@ def _parse_commands(_context: click.Context, _parameter: click.Parameter, texts:
     show_default=True,
     help="Wait this long for a watch event, and four times as long for the recovery from a fault.",
 )
-@click.option(
-    "--forbid",
-    multiple=True,
-    metavar="HAZARD",
-    shell_complete=make_id_completer("hazard", manual.HAZARDS),
-    help="Count this hazard as a violation. Repeatable.",
-)
+@forbid_option
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
 @add_engine_options
 def apiserver(out: Path | None, report: Report, **keys: Any) -> int:

@@ -17,10 +17,11 @@ import click
 from kubeproof.conformance.catalogue import MAPS
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.completion import complete_scenario, make_completer, make_id_completer
+from kubeproof.conformance.cli.completion import complete_scenario, make_completer
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
+    forbid_option,
     keep_runs_in,
     keep_steps_option,
     make_jobs_option,
@@ -80,14 +81,7 @@ class _Explore(Command):
     shell_complete=make_completer(lambda: MAPS, or_files=True),
     help=f"Check each step against {', '.join(MAPS)}, or with the mapping in FILE.py[:NAME]. Repeatable.",
 )
-@click.option(
-    "--forbid",
-    "forbids",
-    multiple=True,
-    metavar="HAZARD",
-    shell_complete=make_id_completer("hazard", manual.HAZARDS),
-    help="Count this hazard as a violation. Repeatable.",
-)
+@forbid_option
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")
 @keep_steps_option
@@ -110,7 +104,7 @@ def explore(
     exact: bool,
     checkpoint: Path | None,
     refines: tuple[str, ...],
-    forbids: tuple[str, ...],
+    forbid: tuple[str, ...],
     node: str | None,
     models: tuple[str, ...],
     keep_steps: bool,
@@ -184,7 +178,7 @@ def explore(
         from kubeproof.conformance.scenarios.failover_table import Table
         from kubeproof.conformance.workers.processes import make_local_executor
 
-        table = Table(scenarios[0], settings, How(exact=exact, forbids=forbids))
+        table = Table(scenarios[0], settings, How(exact=exact, forbids=forbid))
         return explore_all(table, cluster or make_local_executor(jobs or available_processors()), report)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.
@@ -196,7 +190,7 @@ def explore(
     def search(name: str, limits: Limits) -> Result:
         with progress_line() as show:
             how = How(threads, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
-            how = replace(how, keeps_own_steps=keep_steps, forbids=forbids)
+            how = replace(how, keeps_own_steps=keep_steps, forbids=forbid)
             if name not in models:
                 return explore_named(name, settings, limits, how)
             with import_model(name) as own:
@@ -204,8 +198,8 @@ def explore(
 
     def take_walks(name: str, limits: Limits) -> Result:
         if name not in models:
-            return walk(name, load(name, settings, node), walks or 0, seed, limits, forbids)
+            return walk(name, load(name, settings, node), walks or 0, seed, limits, forbid)
         with import_model(name) as own:
-            return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbids)
+            return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbid)
 
     return report.check_all("exploration", subjects, take_walks if walks else search, format_exploration, executor)

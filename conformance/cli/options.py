@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 import click
 from click.shell_completion import CompletionItem
 
+from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.command import Option
 from kubeproof.conformance.cli.completion import Complete, complete_setting, make_completer, make_id_completer
@@ -76,6 +77,13 @@ class Mebibytes(click.ParamType):  # type: ignore[type-arg] # generic only since
 _common_option = partial(click.option, cls=Option, is_common=True)
 _file_option = partial(_common_option, type=click.Path(dir_okay=False), metavar="FILE")
 json_option = _common_option("--json", "as_json", is_flag=True, help="Print only JSON Lines: an object for each result or row.")
+forbid_option = click.option(
+    "--forbid",
+    multiple=True,
+    metavar="HAZARD",
+    shell_complete=make_id_completer("hazard", manual.HAZARDS),
+    help="Count this hazard as a violation. Repeatable.",
+)
 
 
 def _skip_annotation(*_results: Result) -> None:
