@@ -36,7 +36,7 @@ def play(plane: Plane, story: Object) -> Object:
     plane.repair()
     workers = Workers(plane.connect(plane.nodes[-1], 10), story.get("workers", "aabbcc"))
     Thread(target=workers.run, args=(is_over,), daemon=True).start()
-    plane.balancer.closes_connections = story.get("closes-connections", False)
+    plane.choose_balancer(story.get("haproxy"), story.get("closes-connections", False))
     plane.elect(story.get("used-by", ()))
     workers.deploy(workloads)
     time.sleep(random.uniform(0, 5))  # The failure must not be in phase with renewals and health checks.

@@ -24,7 +24,7 @@ POLL_S = 0.1
 
 
 class Balancer(ThreadingTCPServer):
-    """Forwards connections to these ports, or only to the `pinned` one. Its threads end with the program."""
+    """Forwards connections to these ports, or only to a pinned one. Its threads end with the program."""
 
     daemon_threads = True
     request_queue_size = 128
@@ -33,12 +33,16 @@ class Balancer(ThreadingTCPServer):
         super().__init__((LOOPBACK, 0), BaseRequestHandler)
         self.port: int = self.socket.getsockname()[1]
         self.closes_connections = False
-        self.pinned: int | None = None
+        self._pinned: int | None = None
         self.failures = dict.fromkeys(ports, FAILURES)
         self._turns = count()
         Thread(target=self.serve_forever, daemon=True).start()
         for port in ports:
             Thread(target=self._check, args=(port, is_ready), daemon=True).start()
+
+    def pin(self, port: int | None) -> None:
+        """Give new connections only to the server with this port, or to all again."""
+        self._pinned = port
 
     def _check(self, port: int, is_ready: Callable[[int], bool]) -> None:
         while True:
@@ -51,7 +55,7 @@ class Balancer(ThreadingTCPServer):
         healthy = [port for port, failures in self.failures.items() if failures < FAILURES]
         if not healthy:
             return
-        port = self.pinned or healthy[next(self._turns) % len(healthy)]
+        port = self._pinned or healthy[next(self._turns) % len(healthy)]
         with suppress(OSError), socket.create_connection((LOOPBACK, port)) as server:
             peers = {request: server, server: request}
             while not (self.closes_connections and self.failures[port] >= FAILURES):

@@ -21,6 +21,7 @@ from pathlib import Path
 import urllib3
 
 from benchmarks.real_failover.balancer import CHECK_S, Balancer
+from benchmarks.real_failover.haproxy import HAProxy
 from kubeproof.conformance.conform.real.client import API_SERVER, SYSTEM_NAMESPACE, Client
 from kubeproof.conformance.conform.real.control_plane import ETCD, LOOPBACK, Process
 from kubeproof.conformance.conform.real.waiting import Inconclusive, wait_for
@@ -56,7 +57,20 @@ class Plane:
         self._exited_at: dict[tuple[int, str], float] = {}
         self._proxy: subprocess.Popen[bytes] | None = None
         self._balanced: Collection[str] = ()
-        self.balancer = Balancer(self.nodes, self.is_ready)
+        self._scripted = Balancer(self.nodes, self.is_ready)
+        self.balancer: Balancer | HAProxy = self._scripted
+
+    def choose_balancer(self, haproxy: str | None, closes_connections: bool) -> None:
+        """Use HAProxy with this configuration, or else the scripted balancer."""
+        self._stop_haproxy()
+        self._scripted.closes_connections = closes_connections
+        if haproxy:
+            self.balancer = HAProxy(self._guard, haproxy, self.nodes, self._token)
+
+    def _stop_haproxy(self) -> None:
+        if isinstance(self.balancer, HAProxy):
+            self.balancer.process.kill()
+        self.balancer = self._scripted
 
     def connect(self, port: int, timeout_s: float) -> Client:
         """Return a client with a connection of its own."""
@@ -88,13 +102,13 @@ class Plane:
 
     def _is_healthy(self) -> bool:
         self.restart_exited()
-        return not any(self.balancer.failures.values()) and all(map(self.is_ready, self.nodes))
+        return not any(self._scripted.failures.values()) and all(map(self.is_ready, self.nodes))
 
     def elect(self, balanced: Collection[str]) -> None:
         """Set up the worst case: cp-1 has all leaders, and all connections of the components that use the balancer."""
         first, *others = self.nodes
         self._balanced = balanced
-        self.balancer.pinned = first
+        self.balancer.pin(first)
         self._start_proxy()
         client = self.connect(first, 30)
         for program in ELECTED:
@@ -106,7 +120,7 @@ class Plane:
                 self.start(node, program)
         time.sleep(CONNECT_S)
         self.connect_through_proxy(30).require("GET", "/readyz")
-        self.balancer.pinned = None
+        self.balancer.pin(None)
 
     def _start_proxy(self) -> None:
         self._stop_proxy()
@@ -154,6 +168,7 @@ class Plane:
     def close(self) -> None:
         """End the processes of Kubernetes."""
         self._stop_proxy()
+        self._stop_haproxy()
         for key in list(self._processes):
             self.kill(*key)
 

@@ -1,6 +1,7 @@
 # cp-1 has the leaders of etcd, kube-controller-manager and kube-scheduler, and worker-1 has the pod of each workload.
 # A step concerns all programs of its nodes, unless it names some. What is killed stays down. `seconds` is the story's length.
 # `used-by` names the components that use the balancer, and `workers` has a letter for the zone of each worker (default: aabbcc).
+# `haproxy` names the configuration of a real HAProxy, which then replaces the scripted balancer.
 manager-crashes:
   steps: [{at: 0, do: kill, nodes: [cp-1], programs: [kube-controller-manager]}]
   seconds: 26
@@ -63,3 +64,19 @@ most-workers-lost:
   workloads: {impatient: *impatient}
   steps: [{at: 0, do: kill, nodes: [worker-1, worker-2, worker-3]}]
   seconds: 150
+haproxy-silent-machine:
+  haproxy: haproxy-closing.cfg
+  steps: [{at: 0, do: silence, nodes: [cp-1]}]
+  seconds: 35
+haproxy-member-lost:
+  haproxy: haproxy-closing.cfg
+  steps: [{at: 0, do: kill, nodes: [cp-1], programs: [etcd]}]
+  seconds: 35
+haproxy-machine-lost:
+  haproxy: haproxy-idle.cfg
+  steps: [{at: 0, do: kill, nodes: [cp-1]}]
+  seconds: 35
+haproxy-idle-timeout:
+  haproxy: haproxy-idle.cfg
+  steps: [{at: 0, do: silence, nodes: [cp-1]}]
+  seconds: 55

@@ -38,17 +38,24 @@ def translate_steps(story):
             yield {"at": step["at"], VERBS[step["do"]]: targets or step["nodes"], **length}
 
 
+def describe_endpoint(story):
+    if "haproxy" in story:
+        return {"endpoint": None, "from": [str(FOLDER / story["haproxy"])]}
+    keys = {key: story[key] for key in ("used-by", "closes-connections") if key in story}
+    return {"endpoint": {"check": {"every": 5, "timeout": 5, "failures": 2}} | keys}
+
+
 def predict(folder, name, seeds, start_s):
     story = STORIES[name]
     spec = read(
         folder,
         [make_workload(name, own["kind"], 1, **own.get("pod", {})) for name, own in story.get("workloads", {}).items()],
         zones={zone: {"control-plane": 1, "workers": story.get("workers", "aabbcc").count(zone)} for zone in "abc"},
-        endpoint={"check": {"every": 5, "timeout": 5, "failures": 2}}
-        | {key: story[key] for key in ("used-by", "closes-connections") if key in story},
+        **describe_endpoint(story),
         durations=DURATIONS | {"apiserver-start": start_s},
         story=[*translate_steps(story)],
     )
+    assert not spec.unmodelled
     # Those control-plane nodes have no kubelets.
     processes = tuple(own for own in spec.plane.processes if own.component != KUBELET or own.host in spec.plane.workers)
     spec = replace(spec, plane=replace(spec.plane, processes=processes))
