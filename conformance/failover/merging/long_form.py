@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.flags import LIVENESS, Flags
 from kubeproof.conformance.failover.merging.endpoints import choose_endpoint, overlay
 from kubeproof.conformance.failover.merging.machines import Inventory
 from kubeproof.conformance.failover.merging.members import place_members, resolve_members
-from kubeproof.conformance.failover.merging.processes import FlagTable
+from kubeproof.conformance.failover.merging.processes import FlagTable, require_distinct_flags
 from kubeproof.conformance.failover.readers.addresses import LOCALHOST, is_name, parse_host
 from kubeproof.conformance.failover.readers.facts import Facts, Machine, Tree, Value, add_source, strip_sources
 from kubeproof.conformance.failover.readers.talos import KUBE_PRISM
@@ -32,6 +32,7 @@ REWRITTEN = ("zones", "machines", "flags", "etcd", "unread")
 
 def build_long_form(given: Description, written: Field, facts: Facts, release: str | None) -> Tree:
     """Merge a description with the facts, to which it adds its gaps. Raises InvalidKey and InvalidInput."""
+    require_distinct_flags(given)
     stated = {key: _locate(inner) for key, inner in written.iter_members() if key not in REWRITTEN}
     # Only for `node-endpoint` does null differ from no key: it overrides the proxy of a distribution.
     stated = {key: inner for key, inner in stated.items() if strip_sources(inner) is not None or key == "node-endpoint"}

@@ -89,7 +89,8 @@ class Inventory:
                 if is_name(label := "".join(other.addresses[:1]) or other.name):
                     self._facts.assumptions.append(f"{label} at {other.source} is {machine.name}")
             if machine and machine in self._anonymous:
-                self._anonymous.remove(machine)
+                if other.addresses:
+                    self._anonymous.remove(machine)
                 machine.addresses += [*other.addresses, other.name.lower()]
             resolved.append(machine)
         return resolved

@@ -25,6 +25,16 @@ DEFAULTS = {
 """The flags in which a distribution differs from Kubernetes and kubeadm."""
 
 
+def require_distinct_flags(given: Description) -> None:
+    """Reject a flag that is given twice, under keys that differ for YAML. Raises InvalidKey."""
+    of_machines = [(("machines", name), machine.flags) for name, machine in given.machines.items()]
+    for keys, table in (((), given.flags), *of_machines):
+        for component, flags in table.items():
+            for name in flags:
+                if name.startswith("-") and name.lstrip("-") in flags:
+                    raise reject_key((*keys, "flags", component, name), "expected this flag once, with or without dashes")
+
+
 class FlagTable:
     """The flags of all processes. `written` is the description as a document."""
 
@@ -40,7 +50,7 @@ class FlagTable:
             self._sets.setdefault(flag_set.component, {}).setdefault(machine.name if machine else "", []).append(flag_set)
 
     def collect(self, machine: Machine, component: str) -> dict[str, Setting]:
-        """Return all flags of a process. Raises InvalidKey."""
+        """Return all flags of a process."""
         stated = self._read_written("flags", component) | self._read_written("machines", machine.name, "flags", component)
         if component == API_SERVER:
             liveness = self._written.get("machines", machine.name, LIVENESS) or self._written.get("durations", LIVENESS)
@@ -84,12 +94,7 @@ class FlagTable:
                 self._facts.add_gap("bind-address", f"bind-address at {address.source}, which no other machine reaches")
 
     def _read_written(self, *keys: str) -> dict[str, Setting]:
-        flags = {}
-        for name, flag in self._written.get(*keys).read_entries().items():
-            if name.lstrip("-") in flags:
-                raise reject_key((*keys, name), "expected this flag once, with or without dashes")
-            flags[name.lstrip("-")] = flag
-        return flags
+        return {name.lstrip("-"): flag for name, flag in self._written.get(*keys).read_entries().items()}
 
     def _combine(self, sets: Sequence[FlagSet], stated: Flags) -> dict[str, Setting]:
         bases = [flag_set for flag_set in sets if flag_set.extent is not Extent.PATCH]

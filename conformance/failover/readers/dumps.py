@@ -35,7 +35,10 @@ GENERATED = re.compile(r"/var/lib/rancher/rke2/server/db/etcd/config")
 def find_component(pod: Field) -> tuple[str, Field] | None:
     """Return the part of the control plane that a static pod runs, with its container."""
     owners = {owner.get("kind").text for owner in pod.get("metadata", "ownerReferences").list_items()}
-    if not NAMESPACES.fullmatch(pod.get("metadata", "namespace").text) or owners - {"Node"}:
+    namespace = pod.get("metadata", "namespace").text
+    if not namespace and (pod.get("spec", "hostNetwork").value or pod.get("metadata", "name").text in SERVING):
+        namespace = "kube-system"  # The file of a static pod needs none.
+    if not NAMESPACES.fullmatch(namespace) or owners - {"Node"}:
         return None
     containers = pod.get("spec", "containers").list_items()
     for container in containers:

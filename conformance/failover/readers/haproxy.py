@@ -9,7 +9,7 @@ import re
 from dataclasses import dataclass, field
 from itertools import pairwise
 
-from kubeproof.conformance.failover.readers.addresses import LOCALHOST, split_address
+from kubeproof.conformance.failover.readers.addresses import LOCALHOST, parse_host
 from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, Facts, Machine, Provider, Tree, Value
 from kubeproof.conformance.failover.readers.texts import LOOP, Text
 from kubeproof.conformance.failover.records import Setting, Source
@@ -117,7 +117,13 @@ def _list_frontends(backend: _Section, sections: list[_Section]) -> list[_Sectio
 
 def _list_binds(frontends: list[_Section]) -> list[tuple[str, str]]:
     binds = [bind.text.partition(" ")[0] for frontend in frontends for bind in frontend.list_values("bind")]
-    return [split_address(address.replace(":::", "*:")) for bind in binds for address in bind.split(",")]
+    return [_split(address) for bind in binds for address in bind.split(",")]
+
+
+def _split(address: str) -> tuple[str, str]:
+    """Return the host and the port. For HAProxy, the last colon starts the port also in IPv6 without brackets."""
+    host, has_port, port = address.rpartition(":")
+    return (parse_host(host), port) if has_port else (parse_host(address), "")
 
 
 def _rank(backend: _Section, frontends: list[_Section]) -> int:
@@ -141,7 +147,7 @@ def _list_servers(backend: _Section) -> list[_Server]:
             case ["default-server", *words]:
                 defaults = _read_options(words, source, defaults)
             case ["server", name, address, *words] | ["server-template", name, _, address, *words]:
-                host, port = split_address(address)
+                host, port = _split(address)
                 servers.append(_Server(Machine(name, source, addresses=[host]), port, _read_options(words, source, defaults)))
     return servers
 

@@ -22,6 +22,8 @@ SERVER_KEY = re.compile(
 AGENT_KEY = re.compile(
     r"token(-file)?|node-(name|ip|external-ip|label|taint)|(kubelet|kube-proxy)-arg|flannel-iface|selinux|protect-kernel-defaults"
 )
+FOREIGN_KEY = re.compile(r"[^a-z0-9+-]|-args$|^(leader-elect|node-monitor|election-timeout|heartbeat-interval)")
+"""It belongs to another tool that also has a `token`, or is a flag in the wrong place."""
 SIGNS = {
     "rke2": re.compile(r"rke2|:9345|^(cni|profile):", re.MULTILINE),
     "k3s": re.compile(r"k3s|servicelb|^(cluster-init|flannel-[\w-]+):|^server:.*:6443", re.MULTILINE),
@@ -37,6 +39,9 @@ def read(facts: Facts, document: Field) -> bool:
     is_agent = any(map(AGENT_KEY.fullmatch, keys)) or document.get("server").text.startswith("https://")
     if "kind" in keys or not (is_server or is_agent):
         return False
+    for key in document.list_keys():
+        if FOREIGN_KEY.search(key) or document.get(key).list_keys():
+            facts.add_gap("options", f"the key at {document.get(key).source}, which is no option of k3s or RKE2")
     distribution = _find_distribution(document)
     if distribution:
         facts.keys["distribution"] = Value(distribution, document.source)

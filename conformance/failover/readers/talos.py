@@ -19,14 +19,20 @@ KUBE_PRISM = add_source(
     {"kind": "local", "check": {"path": "tcp", "every": 20, "timeout": 15, "failures": 1}, "used-by": [*ELECTED]},
     Source("KubePrism in pkg/machinery/constants", default_of="Talos"),
 )
+TELLING_KEY = re.compile(
+    r"type|certSANs|controlPlane|kubelet|pods|network|disks|install|files|time|sysctls|registries|features|kernel|node[A-Z]\w+"
+    r"|apiServer|controllerManager|scheduler|etcd|proxy|discovery|coreDNS|\w+Manifests|allowScheduling\w+|externalCloudProvider"
+)
+"""Other tools have the keys `machine` and `cluster` too, but not with these inside."""
 PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
 
 
 def read(facts: Facts, document: Field) -> bool:
     """Read a document if it is one of Talos. Raises InvalidInput."""
     keys = {*document.list_keys()}
+    inner = [*document.get("machine").list_keys(), *document.get("cluster").list_keys()]
     kind = document.get("kind").text
-    if keys & {"machine", "cluster"} and keys <= {"version", "debug", "persist", "machine", "cluster"}:
+    if keys <= {"version", "debug", "persist", "machine", "cluster", "sops"} and any(map(TELLING_KEY.fullmatch, inner)):
         _read_configuration(facts, document)
     elif {"clusterName", "nodes", "endpoint"} <= keys:
         _read_talhelper(facts, document)
