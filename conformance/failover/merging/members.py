@@ -24,7 +24,9 @@ def place_members(inventory: Inventory, given: Description, facts: Facts, etcd_s
         for machine in inventory.list_running(ETCD):
             machine.runs.remove(ETCD)
     elif not given.machines and not inventory.list_running(ETCD):
-        is_stacked = given.etcd or facts.has_local_etcd or LOCALHOST in hosts or "etcd-servers" in given.flags.get(API_SERVER, ())
+        is_stacked = (
+            given.etcd or facts.has_local_etcd or LOCALHOST in hosts or "etcd-servers" in given.flags.get("kube-apiserver", {})
+        )
         if used and not is_stacked:
             _add_external(inventory, facts, [member for member in facts.members if member.runs] or used)
         else:
