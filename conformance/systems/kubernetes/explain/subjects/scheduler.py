@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator
 from functools import cache
-from itertools import takewhile
+from itertools import takewhile, zip_longest
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
@@ -224,21 +224,48 @@ def _list_nominations(decision: Decision) -> list[str]:
 
 
 def _evict(attempt: Attempt, victim: PodInfo) -> Steps:
-    if preemptor := _find_preemptor(attempt, victim):
+    if preemptor := _find_earlier_preemptor(attempt, victim) or _find_preemptor(attempt, victim):
         yield from _send(Eviction(preemptor, victim.node_name, (victim,), release=attempt.view.release), attempt)
+
+
+def _find_earlier_preemptor(attempt: Attempt, victim: PodInfo) -> PodInfo | None:
+    """Try the cache from before the first recent victim of the node. The search would undo the other victims only one by one."""
+    view = attempt.view
+    start = index_decisions(view.store).find_first_eviction(victim.node_name, view.since)
+    if start >= attempt.calls[0].began:
+        return None
+    earlier = Cache(view.store, view.release, view.namespace, view.since, start, DIGESTS)
+    value = earlier.get(PODS, victim.key)
+    return _find_preemptor(attempt._replace(view=earlier, now=start), PodInfo(value)) if value else None
 
 
 def _find_preemptor(attempt: Attempt, pod: PodInfo) -> PodInfo | None:
     """Return a waiting pod whose preemption evicts a pod, or takes the node for which that is nominated."""
-    profile = _make_profile(attempt.view.release)
-    for preemptor in map(PodInfo, attempt.view.select(PODS, by_node, "")):
-        if preemptor.priority <= pod.priority or not _is_queued(preemptor):
-            continue
-        _note_limits(attempt, preemptor)
-        for snapshot in list_snapshots(attempt, preemptor):
-            if any(_displaces(schedule(profile, preemptor, ordered), pod) for ordered in list_orders(snapshot, pod)):
+    view = attempt.view
+    node = view.get(NODES, Key("", pod.node_name or pod.nominated_node))
+    preemptors = []
+    for waiting in map(index_decisions(view.store).parse_pod, view.select(PODS, by_node, "")):
+        if waiting.priority > pod.priority and _is_queued(waiting):
+            _note_limits(attempt, waiting)
+            if node is None or list_possible_nodes(waiting, [node]):
+                preemptors.append(waiting)
+    # Each gets its likeliest snapshot before any gets its second.
+    for snapshots in zip_longest(*[list_snapshots(attempt, preemptor) for preemptor in preemptors]):
+        for preemptor, snapshot in zip(preemptors, snapshots, strict=True):
+            if snapshot and _may_displace(_make_profile(view.release), preemptor, snapshot, pod):
                 return preemptor
     return None
+
+
+def _may_displace(profile: Profile, preemptor: PodInfo, snapshot: Snapshot, pod: PodInfo) -> bool:
+    for ordered in list_orders(snapshot, pod):
+        decision = schedule(profile, preemptor, ordered)
+        if _displaces(decision, pod):
+            return True
+        candidates = decision.post_filter.candidates if decision.post_filter else ()
+        if all(candidate.node != pod.node_name for candidate in candidates):
+            break  # The order decides who the victims are, but not whether any would help.
+    return False
 
 
 def _displaces(decision: Decision, pod: PodInfo) -> bool:

@@ -7,10 +7,11 @@ snapshots. Each reads as little as the decision needs, since whatever is read co
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from copy import copy
 from itertools import chain, combinations, islice
+from math import inf
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
@@ -57,11 +58,17 @@ class Decisions:
         """By the pod."""
         self.reservations: dict[tuple[str, str], list[Call]] = {}
         """The writes of claims and volumes, by the claim."""
+        self._evictions: dict[str, list[float]] = {}
+        """When it has written pods that were bound already, by their node."""
         for call in store.calls:
             if call.subresource == "binding":
                 self.bindings.setdefault(call.key, []).append(call)
             elif call.sender == SCHEDULER and call.method == "PUT":
                 self.reservations.setdefault(find_reserved_claim(call), []).append(call)
+            elif call.sender == SCHEDULER and call.resource == PODS and call.method != "GET":
+                pod = store.find_value(PODS, call.key, call.began)
+                if node := at(pod, "spec", "nodeName"):
+                    insort(self._evictions.setdefault(node, []), call.began)
         self._times = sorted(call.began for calls in self.bindings.values() for call in calls)
         self._pods: dict[int, PodInfo] = {}
 
@@ -70,6 +77,12 @@ class Decisions:
         if id(value) not in self._pods:
             self._pods[id(value)] = PodInfo(value)
         return self._pods[id(value)]
+
+    def find_first_eviction(self, node: str, since: float) -> float:
+        """Return when the scheduler has first written a victim on a node after a time, or infinity."""
+        times = self._evictions.get(node, [])
+        index = bisect_left(times, since)
+        return times[index] if index < len(times) else inf
 
     def count_bindings(self, since: float, until: float) -> int:
         """Return how many bindings have arrived between two times."""
@@ -132,7 +145,7 @@ def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[S
 
 
 def list_orders(snapshot: Snapshot, pod: PodInfo) -> Iterator[Snapshot]:
-    """Yield a snapshot with a pod at each position among its equals on its node. That order and the budgets decide the victim."""
+    """Yield a snapshot with a pod at several positions among its equals on its node, since that order decides the victim."""
     node = snapshot.nodes.get(pod.node_name)
     if node is None or pod.has_ended:
         yield snapshot
@@ -140,7 +153,9 @@ def list_orders(snapshot: Snapshot, pod: PodInfo) -> Iterator[Snapshot]:
     others = [other for other in node.pods if other.key != pod.key]
     rank = pod.priority, pod.status.get("startTime")
     ties = [index for index, other in enumerate(others) if (other.priority, other.status.get("startTime")) == rank]
-    for index in (len(others), *ties):
+    # A victim stays one when it is reprieved later. So only both ends matter, and its place among those that share its budgets.
+    rivals = [index for index in ties if others[index].namespace == pod.namespace]
+    for index in dict.fromkeys([len(others), *ties[:1], *rivals, *[index + 1 for index in rivals]]):
         reordered = copy(snapshot)
         reordered.nodes = {**snapshot.nodes, node.name: NodeInfo(node.node, (*others[:index], pod, *others[index:]))}
         yield reordered
