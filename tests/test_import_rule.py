@@ -248,6 +248,7 @@ def test_circles_of_modules_are_found(source: str, is_circle: bool) -> None:
     assert bool(circles(imports_among(modules))) is is_circle
 
 
+@pytest.mark.long
 def test_each_folder_of_logs_imports_only_from_those_before_it():
     package = "kubeproof.conformance.systems.kubernetes.logs."
     folders = ["facts", "readers", "history", "rules"]

@@ -92,6 +92,7 @@ print(model is today, callable(model), Setup.__module__)
     assert run(program) == "True True kubeproof.conformance.systems.raft.model.setup\n"
 
 
+@pytest.mark.long
 def test_an_old_name_in_a_module_that_is_already_loaded() -> None:
     program = """
 from kubeproof.conformance.systems.kubernetes.model.programs import Suspended

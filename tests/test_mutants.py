@@ -37,6 +37,7 @@ def forget(mutation: Mutation, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delitem(sys.modules, mutation.module)
 
 
+@pytest.mark.long
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 def test_fates(monkeypatch: pytest.MonkeyPatch) -> None:
     assert outage() == ""

@@ -62,6 +62,7 @@ def experiment(behaviour, *, having, lacking):
     return register
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("behaviour", Behaviour, ids=lambda behaviour: behaviour.name)
 def test_a_row_changes_what_the_reference_does(behaviour):
     run, having, lacking = EXPERIMENTS[behaviour]

@@ -132,6 +132,7 @@ def find_unproven(conditions, *given):
     return unproven
 
 
+@pytest.mark.long
 def test_the_first_round_is_reached_from_a_state_without_a_leader():
     first = State({})
     start = election.initially | {name: axiom.formula for name, axiom in election.axioms.items()} | {"waits": ~THEOREM.goal}

@@ -44,6 +44,7 @@ def test_every_obligation_is_proven(spec: Specification) -> None:
     assert [each.task.obligation for each in outcomes if each.cycle] == []
 
 
+@pytest.mark.long
 @each_spec
 def test_every_action_can_happen(spec: Specification) -> None:
     assert list(empty_parts(spec, LIMIT_S)) == []

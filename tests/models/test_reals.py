@@ -2,6 +2,7 @@
 
 from random import Random
 
+import pytest
 import z3
 
 from kubeproof.models.logic import Real, Structure, exists, ite, number
@@ -10,6 +11,7 @@ from kubeproof.models.logic.formulas import conjunction
 from kubeproof.models.logic.translation import Translator
 
 
+@pytest.mark.long
 def test_random_linear_guards():
     random = Random(0)
 

@@ -57,6 +57,7 @@ def test_only_what_is_declared_leaves_epr(spec: Specification) -> None:
     assert outside - {*spec.theorems, FINITENESS} == set(spec.outside_epr)
 
 
+@pytest.mark.long
 def test_nothing_is_declared_that_no_proof_of_a_promise_needs() -> None:
     """`kubeproof prove` proves what promises rest on: an invariant beside them would never be proven."""
     assert [name for spec in SPECS.values() for name in set(all_names(spec)) - set(below_promises(spec))] == []

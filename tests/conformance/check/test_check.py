@@ -127,6 +127,7 @@ def test_facts_that_are_not_told_are_counted(tmp_path: Path) -> None:
     assert int(str(fields(result)["assumptions"])) > 0
 
 
+@pytest.mark.long
 def test_what_it_repeats_of_the_input_is_short(tmp_path: Path) -> None:
     panic = raft_events.Panic(actor="1" * 10**6, args=raft_events.PanicArgs(reason="x\n" * 10**6))
     for data in (

@@ -186,6 +186,7 @@ def test_encodings(tmp_path: Path, encoding: str, good: Lines) -> None:
     assert check_bytes(tmp_path, text.encode(encoding)).details["events"] == 200
 
 
+@pytest.mark.long
 def test_objects_on_many_lines_or_in_an_array(tmp_path: Path, good: Lines) -> None:
     records = [json.loads(line) for line in good]
     for text in ("\n".join(json.dumps(each, indent=2) for each in records), json.dumps(records), json.dumps(records, indent=1)):

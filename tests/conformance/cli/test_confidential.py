@@ -78,6 +78,7 @@ def test_a_changed_value_is_still_a_rollout():
     assert "CANARY" not in explore([build_workload()], "--from", "old.json", *OUTPUT)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("expression", "kept"),
     [

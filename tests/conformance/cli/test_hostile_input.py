@@ -104,6 +104,7 @@ def test_a_terminal_without_the_input_s_characters(form: str | None) -> None:
     assert (done.returncode, done.stderr) == (1, b"")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("form", ["--json", None])
 def test_a_name_that_is_no_text(form: str | None) -> None:
     done = subprocess.run(
@@ -121,6 +122,7 @@ def test_standard_input(data: bytes) -> None:
     assert json.loads(done.stdout)["verdict"] == "holds"
 
 
+@pytest.mark.long
 def test_standard_input_that_says_nothing_is_left_at_the_limit() -> None:
     reader, writer = os.pipe()
     done = subprocess.run(
@@ -131,6 +133,7 @@ def test_standard_input_that_says_nothing_is_left_at_the_limit() -> None:
     assert done.returncode == 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("closed", "code"), [("<&-", 3), (">&-", 0)])
 def test_closed_streams(closed: str, code: int) -> None:
     subject = "-" if closed == "<&-" else str(GOOD)
@@ -141,6 +144,7 @@ def test_closed_streams(closed: str, code: int) -> None:
     assert b"Traceback" not in done.stderr
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="no /dev/full")
 def test_output_that_cannot_be_written_is_no_verdict() -> None:
     with open("/dev/full", "wb") as full:

@@ -94,6 +94,7 @@ def test_a_hazard_of_one_release_replays(run, results):
     assert "Kubernetes 1.34" in output
 
 
+@pytest.mark.long
 def test_manifests_have_the_verdict_of_their_release(results):
     [old] = results(f"{ROLLOUT} --release 1.36")
     assert (old["verdict"], old["release"]) == ("holds", "1.36")

@@ -142,6 +142,7 @@ def test_descriptions_and_lists_are_json_too(words, field):
     assert all(json.loads(line)[field] for line in lines)
 
 
+@pytest.mark.long
 def test_report_takes_the_options_of_check(tmp_path):
     assert list_flags("report") ^ list_flags("check") == {"--out", "--audit-policy"}
     page = tmp_path / "page.html"

@@ -34,6 +34,7 @@ def list_creators(record):
     return [write.replica for write in record.writes if write.key.resource == "pods" and not write.old]
 
 
+@pytest.mark.long
 def test_the_reference_elects_a_leader_and_stands_in_for_the_built_in_controller():
     _, record, _ = run(SCALING)
     assert record.elects_leader
@@ -168,6 +169,7 @@ def test_a_component_is_compared_with_its_own_release_unless_one_is_selected(sel
     assert choose_release(Release(selected), version) == release
 
 
+@pytest.mark.long
 def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):
     cluster = pytest.importorskip("kubeproof.conformance.operators.harness.cluster")
     jumps = []

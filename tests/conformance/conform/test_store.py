@@ -127,6 +127,7 @@ def test_differences_that_kubernetes_ignores_do_not_fail(check):
     assert [each["id"] for each in checked.details["differences"]] == [need.id for need in EXTRAS]
 
 
+@pytest.mark.long
 def test_a_violation_or_a_timeout_hides_no_other_row(check):
     class Broken(CountOfPage):
         def txn(self, request):
@@ -152,6 +153,7 @@ def test_nothing_is_compacted_without_a_request(check, client, compact, verdict)
     client.call(EVERYTHING._replace(revision=before))
 
 
+@pytest.mark.long
 def test_a_store_that_never_compacts_is_unknown(check):
     class Keeping(Proxy):
         def other(self, request):
@@ -203,6 +205,7 @@ def test_a_history_without_successful_writes_does_not_hold(check, client, monkey
     assert sort in checked.message
 
 
+@pytest.mark.long
 def test_a_backlog_may_take_longer_than_the_timeout(check, monkeypatch):
     clock = SimpleNamespace(now=0)
 
@@ -215,6 +218,7 @@ def test_a_backlog_may_take_longer_than_the_timeout(check, monkeypatch):
     assert check(Trickling, "watch_slow_reader").verdict == "holds"
 
 
+@pytest.mark.long
 def test_a_slow_reader_may_be_told_that_its_watch_has_ended(check):
     class Canceling(SlowReaderSkipped):
         def watch_response(self, response):
@@ -256,6 +260,7 @@ def test_a_user_who_may_not_write_is_invalid(check):
     assert "may read and write the prefix /kubeproof/" in checked.message
 
 
+@pytest.mark.long
 def test_a_wrong_endpoint_is_invalid():
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))

@@ -92,6 +92,7 @@ def test_the_loop_for_single_steps_finds_what_the_general_one_does(model: Model,
     assert found.coverage() == wanted.coverage()
 
 
+@pytest.mark.long
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(models(), st.integers(1, 2))
 def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int) -> None:

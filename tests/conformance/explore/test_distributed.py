@@ -40,6 +40,7 @@ def found(exploration: Exploration) -> tuple[Any, ...]:
 SCENARIOS = ["two-phase-commit", "register-two-servers", "election-fencing", "raft-elections", "raft-crash", "store-leases"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", sample(SCENARIOS, SCENARIOS[:2]))
 def test_any_number_of_workers_finds_the_same(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(partition, "SENT_MAX", 100)  # forget often what was sent
@@ -81,6 +82,7 @@ def test_each_state_has_one_owner() -> None:
     assert all(len(words) > 50 for words in owned)
 
 
+@pytest.mark.long
 def test_large_batches_are_kept_as_a_whole() -> None:
     model = load("two-phase-commit").model()
     world = LocalSteps(model).make_parameters(numbered=False, exact=False)

@@ -193,6 +193,7 @@ def test_fairness_makes_the_difference() -> None:
     assert not is_fair(model, [state for _, state in lasso.loop], frozenset())
 
 
+@pytest.mark.long
 def test_a_run_judges_what_must_be_possible_and_what_must_happen() -> None:
     dark = Recoverable("dark", "", lambda *states: states == ("off", "dark"))
     unfair = Eventually("lit", "", lit, unfair=frozenset({"switch"}))

@@ -119,6 +119,7 @@ def test_the_state_of_another_search_is_refused(tmp_path: Path) -> None:
         explore("two-phase-commit", (), Limits(), How(checkpoint=tmp_path))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", [None, "another"])
 def test_the_state_of_another_version_is_refused_before_it_is_read(tmp_path: Path, version: str | None) -> None:
     folder = tmp_path / "exploration"
@@ -170,6 +171,7 @@ def test_a_second_exploration_asks_nothing(tmp_path: Path, monkeypatch: pytest.M
     assert int(str(other.details["local_steps"])) > 0
 
 
+@pytest.mark.long
 def test_kept_steps_do_not_change_the_counterexample(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(known_steps, "WORTH_KEEPING", 1)
@@ -178,6 +180,7 @@ def test_kept_steps_do_not_change_the_counterexample(tmp_path: Path, monkeypatch
     assert second.details["local_steps"] == 0
 
 
+@pytest.mark.long
 def test_a_violation_is_kept_though_a_second_search_finds_none(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As with a model whose steps are not pure."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
@@ -204,6 +207,7 @@ def test_damaged_steps_are_computed_again(tmp_path: Path, monkeypatch: pytest.Mo
         assert (name, again.details["local_steps"], again.details["distinct"]) == (name, computed, STATES)
 
 
+@pytest.mark.long
 def test_where_nothing_can_be_written_nothing_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "file").write_text("")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "file"))

@@ -39,6 +39,7 @@ def fingerprints(count: int, seed: int = 1, least: int = 1) -> Words:
     return np.random.default_rng(seed).integers(least, 2**64, count, np.uint64)
 
 
+@pytest.mark.long
 def test_what_was_added_is_known_after_growing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(seen, "LARGE", 1 << 21)  # so that it grows both ways, and gives memory back
     known = VisitedStates()

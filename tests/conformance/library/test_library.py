@@ -85,6 +85,7 @@ def test_explore() -> None:
         kubeproof.explore(lambda: None)
 
 
+@pytest.mark.long
 def test_the_others() -> None:
     assert all(each.holds and each.proved == each.obligations for each in kubeproof.prove("lease").require())
     violated = kubeproof.simulate(seed=1, events=50_000, faults=["crash"], bugs=["vote_not_stored"])
@@ -145,6 +146,7 @@ def test_the_page_about_it() -> None:
     assert "3 passed" in done.stdout, done.stdout
 
 
+@pytest.mark.long
 @settings(max_examples=50, deadline=None, suppress_health_check=[HealthCheck.too_slow])  # the machine may be busy
 @given(testing.histories())
 def test_histories_are_linearizable(history: object) -> None:

@@ -65,6 +65,7 @@ def test_a_bug_is_found_and_can_be_taken_again(tmp_path: Path) -> None:
 RESTART = '"follower", [], [0] * self.members, 0\n'
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "instead", "budgets", "property_"),
     [
@@ -98,6 +99,7 @@ def test_histories_are_the_shortest_that_are_known(tmp_path: Path) -> None:
         assert len(_reached(child.step(1, long, Event(CAMPAIGN))).history) == 2
 
 
+@pytest.mark.long
 def test_what_dies_of_a_step_and_says_so_panics(tmp_path: Path) -> None:
     panics = {"return raft.step(**arguments)": 'return {"panic": "no more terms"}'}
     with Child(edited(tmp_path, panics), 3) as child:
@@ -186,6 +188,7 @@ def test_what_hangs_is_killed(tmp_path: Path) -> None:
     assert set(psutil.Process().children()) <= before
 
 
+@pytest.mark.long
 def test_what_hangs_is_killed_even_if_we_are(tmp_path: Path) -> None:
     told = tmp_path / "pid"
     command = f"{written(tmp_path, ENDLESS)} {told}"
@@ -211,6 +214,7 @@ def test_each_process_that_asks_has_a_child_of_its_own_which_ends_with_it(tmp_pa
     wait_until(lambda: all(map(has_exited, pids)))
 
 
+@pytest.mark.long
 def test_what_is_wrong_in_another_process_is_told_here(tmp_path: Path) -> None:
     dies = f"return raft.step(**arguments) if os.getppid() == {os.getpid()} else sys.exit(3)"
     edits = {"return raft.step(**arguments)": dies, "import sys": "import os\nimport sys"}

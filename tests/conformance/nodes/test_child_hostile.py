@@ -187,6 +187,7 @@ def test_deep_answers(tmp_path: Path, depth: int, field: str) -> None:
     assert "expected at most 100 objects and arrays inside each other" in complaint(edited(tmp_path, nested))
 
 
+@pytest.mark.long
 def test_broken_text(tmp_path: Path) -> None:
     for number, broken in enumerate(
         (

@@ -73,6 +73,7 @@ def test_it_is_a_schema() -> None:
     Draft202012Validator.check_schema(node_schema())
 
 
+@pytest.mark.long
 def test_the_documented_conversation_is_had() -> None:
     calls, answers = zip(*documented(), strict=True)
     assert {json.decode(call)["call"] for call in calls} == {"hello", "init", "step", "observe"}

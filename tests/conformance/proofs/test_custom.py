@@ -209,6 +209,7 @@ def test_a_failed_induction_is_shown_once(prove, monkeypatch, tmp_path):
     assert single.details["picture"]
 
 
+@pytest.mark.long
 def test_a_false_invariant_neither_proves_nor_hides_another(prove):
     false = "@s.invariant\ndef idle(n: Node):\n    return ~a(n)\n"
     results = prove(HEAD + LOCK + false)
@@ -217,6 +218,7 @@ def test_a_false_invariant_neither_proves_nor_hides_another(prove):
     assert verdicts(prove(HEAD + LOCK.replace("forall(Node, lambda m: ~a(m))", "~a(n)") + false)) == {"violated"}
 
 
+@pytest.mark.long
 def test_a_bug_beyond_the_search_is_unknown_with_the_whole_state(prove, monkeypatch):
     monkeypatch.setattr(custom, "LONG_SEARCH_S", 0.1)
     result = prove(HEAD + COUNTER.replace("20", "1000000"))["small"]
@@ -310,6 +312,7 @@ def test_a_slip_of_a_newcomer_is_explained(prove, text, says):
     assert says in result.message
 
 
+@pytest.mark.long
 def test_the_theorem_of_the_reference_page_holds(prove):
     page = (Path(__file__).parents[3] / "docs/reference/language.md").read_text()
     theorem = page.partition("```py\n")[2].partition("```")[0]
@@ -357,6 +360,7 @@ def test_an_election_by_quorums_is_strengthened(prove):
     assert "strengthening" not in pasted["alone"].details
 
 
+@pytest.mark.long
 def test_a_second_vote_elects_a_second_leader(prove):
     result = prove(VOTES.replace("forall(Node, lambda k: ~vote(n, k, t))", "~vote(n, m, t)"))["alone"]
     assert result.verdict == "violated"
@@ -429,6 +433,7 @@ def test_a_guess_that_rests_on_few_elements_is_repaired(prove):
     assert verdicts(prove(HANDOVER)) == {"holds"}
 
 
+@pytest.mark.long
 def test_the_strengthenings_of_two_properties_can_be_pasted_together(prove):
     more = """@s.action
 def work(do, n: Node):

@@ -107,6 +107,7 @@ def test_every_declaration_may_have_each_name_of_the_prover(tmp_path, name):
     assert [role for role in PLAIN if list_verdicts(tmp_path, PLAIN | {role: name}) != VERDICTS] == []
 
 
+@pytest.mark.long
 def test_a_witness_does_not_replace_the_result_of_its_namesake(prove):
     witness = 's.sometimes("small", "", Script(("tick",), {}), TRUE)\n'
     assert prove(HEAD + COUNTER.replace("20", "1000000") + witness)["small"].verdict == "unknown"
@@ -132,6 +133,7 @@ def test_a_start_with_few_elements_is_a_mistake(prove, condition, says):
     assert says in result.message
 
 
+@pytest.mark.long
 def test_an_axiom_may_list_the_elements(prove):
     pair = 'x, y = s.constant("x", Node), s.constant("y", Node)\ns.axiom("two", forall(Node, lambda n: (n == x) | (n == y)), "")'
     assert verdicts(prove(HEAD + INDUCTIVE + pair)) == {"holds"}
@@ -254,6 +256,7 @@ live.settles("expires", "", now() >= 15, rank=[rest], helpful={"tick": lambda: n
 """
 
 
+@pytest.mark.long
 def test_a_timer_expires_unless_time_may_stand_still(prove):
     assert verdicts(prove(HEAD + TIMER)) == {"holds"}
     assert prove(HEAD + TIMER.replace("now() + 1", "now()"))["expires"].verdict == "violated"
@@ -262,6 +265,7 @@ def test_a_timer_expires_unless_time_may_stand_still(prove):
 # ---- the prover itself
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("text", [COUNTER.replace("20", "1"), QUEUE.replace("    do.remove(a, n)\n", "")], ids=["run", "lasso"])
 def test_a_false_proof_is_an_internal_error(prove, monkeypatch, text):
     monkeypatch.setattr(custom, "GLANCE_S", 0)
@@ -283,6 +287,7 @@ def test_a_time_limit_ends_an_endless_import(prove):
     assert (result.verdict, result.message) == ("unknown", "time limit of 0.01 s reached")
 
 
+@pytest.mark.long
 def test_a_time_limit_ends_the_expansion_of_a_formula(prove):
     huge = 's.sometimes("huge", "", Script((), {"node": 1000}), forall(Node, lambda k, n, m: (k == n) | (k != n)))'
     assert "time limit" in prove(HEAD + INDUCTIVE + huge, expire_after(400))["huge"].message

@@ -99,6 +99,7 @@ def test_a_limit_is_no_proof() -> None:
     assert not any(result.verdict == result.details["expected"] for result in mutants)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("killed", ["take: one_holder", "handover"])
 def test_a_killed_worker_is_unknown_with_the_cause(killed: str, lock: Specification, monkeypatch: pytest.MonkeyPatch) -> None:
     """As by the kernel when memory runs out; the others finish."""
@@ -156,6 +157,7 @@ def test_hints_are_updated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
 # ---- a second opinion
 
 
+@pytest.mark.long
 @pytest.mark.skipif(find_spec("cvc5") is None, reason=second_opinion.HOW_TO_GET_IT)
 def test_second_opinion(lock: Specification) -> None:
     results = list(prove(["lock"], None, ProofOptions(opinion=second_opinion.check_satisfiability), Limits()))

@@ -143,6 +143,7 @@ def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None
     assert "watch_reliable" in result.details["not_judged"]  # nothing else shows what the only server should have shown
 
 
+@pytest.mark.long
 def test_a_server_that_does_not_answer(tmp_path: Path) -> None:
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # it does not listen

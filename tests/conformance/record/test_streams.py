@@ -143,6 +143,7 @@ def test_missing_rights_name_the_resource(tmp_path: Path) -> None:
             record(kubeconfig(tmp_path, a={"server": server.url}), str(tmp_path / "out"), None)
 
 
+@pytest.mark.long
 def test_other_contexts_are_contacted_only_when_named_and_of_the_same_cluster(tmp_path: Path) -> None:
     with api_server() as one, api_server() as two:
         path, out = kubeconfig(tmp_path, **{"a/1": {"server": one.url}, "a:1": {"server": two.url}}), str(tmp_path / "out")

@@ -96,6 +96,7 @@ def with_invariant(name: str, formula: Formula) -> RefinementMap:
     return RAFT._replace(specification=replace(spec.raft, properties=spec.raft.properties | {name: wrong}))
 
 
+@pytest.mark.long
 def test_a_false_invariant_is_found_out() -> None:
     nobody_leads = forall(spec.Node, spec.Term, lambda n, t: ~spec.leader(n, t))
     with pytest.raises(Disproved, match="nobody_leads"):

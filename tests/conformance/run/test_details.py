@@ -84,6 +84,7 @@ def validate(printed):
     return details
 
 
+@pytest.mark.long
 def test_the_stored_schema_is_current():
     Draft202012Validator.check_schema(VALIDATOR.schema)
     assert schemas.STORED_RESULT.read_bytes() == schemas.formatted(schemas.result_schema), "run make docs"
@@ -97,12 +98,14 @@ def test_every_type_and_field_is_described():
     assert [field.name for field in fields if not field.meaning] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - {"operator", "conform"}))
 def test_the_output_of_a_command_obeys_the_schema(kind):
     types = {type(validate(printed)) for printed in run(*COMMANDS[kind]) if printed["kind"] == kind}
     assert types == set(KINDS[kind] or [Details])
 
 
+@pytest.mark.long
 def test_a_replayed_violation_of_manifests_obeys_the_schema(tmp_path):
     [explored] = run(manifests.manifests, f"{CHART} --jobs 1 --no-suggestions --out", tmp_path)
     [replayed] = run(replay.replay, "", explored["counterexample"])
@@ -175,6 +178,7 @@ def test_a_number_of_numpy_becomes_a_plain_one():
     assert type(ExplorationDetails(collision_probability=np.float64(0.5))["collision_probability"]) is float
 
 
+@pytest.mark.long
 def test_a_resumed_result_has_its_type_again(tmp_path, monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.run.unfinished.locate_cache_folder", lambda _: tmp_path)
     result = Result("raft", "exploration", Verdict.HOLDS, details=ExplorationDetails(refines={"raft": RefinementCounts(5)}))
@@ -182,6 +186,7 @@ def test_a_resumed_result_has_its_type_again(tmp_path, monkeypatch):
     assert UnfinishedResults("verify").recall_or_check("raft", pytest.fail).details.refines["raft"].local_steps == 5
 
 
+@pytest.mark.long
 def test_the_source_reads_details_by_attribute():
     """mypy cannot check a key, but has to allow it, since details are a mapping for scripts and tests."""
     files = [file for folder in ("conformance", "tools", "benchmarks") for file in (ROOT / folder).rglob("*.py")]

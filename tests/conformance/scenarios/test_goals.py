@@ -48,6 +48,7 @@ def check_goal(model, goal):
     return goals.check_theorems([find_refinement_map(goal.partition(".")[0], model)], search, Limits())[goal]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "goal"), [("cluster-scaled-down", KEPT), ("cluster-collector", COLLECTED), ("cluster-returned-node", BOUND)]
 )
@@ -55,6 +56,7 @@ def test_a_goal_holds(scenario, goal):
     assert explore(scenario, (), Limits()).details["properties"][goal] == "holds"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "reason"), [("cluster-orphans", VACUOUS), ("cluster-scaled-down", "it needs a garbage collector")]
 )
@@ -101,6 +103,7 @@ def test_a_dropped_requeue_misses_the_goal(monkeypatch):
     assert "done.nothing_to_do" in result.details["refines"]["replica_set"]["refused_by"]
 
 
+@pytest.mark.long
 def test_retries_without_progress_are_a_fair_loop(monkeypatch):
     def fail(*_):
         yield from ()
@@ -142,6 +145,7 @@ def test_a_misspelt_goal_is_invalid(field):
         explore_election(**{field: ["election.a_candidate_lead"]})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("plain_states_max", [0, pytest.param(1000, marks=pytest.mark.slow)], ids=["compiled", "plain"])
 def test_a_read_that_restarts_the_wait_leaves_the_election_without_a_leader(monkeypatch, plain_states_max):
     monkeypatch.setattr(goals, "PLAIN_STATES_MAX", plain_states_max)
@@ -155,6 +159,7 @@ def test_a_read_that_restarts_the_wait_leaves_the_election_without_a_leader(monk
     assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 def test_a_bound_that_only_the_plain_graph_knows_is_no_violation(monkeypatch):
     monkeypatch.setattr(goals, "PLAIN_STATES_MAX", 0)
     monkeypatch.setattr("kubeproof.conformance.systems.election.refinement.UNNEEDED", UNNEEDED | {"supplies"})
@@ -163,6 +168,7 @@ def test_a_bound_that_only_the_plain_graph_knows_is_no_violation(monkeypatch):
     assert result.details["not_judged"][LEADS] == "the bound writes ends a run before it reaches the goal"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("scenario", ["election-failover", "cluster-collector", "two-phase-commit", "raft-clocks"])
 def test_the_compiled_graph_has_the_edges_of_the_plain_one(scenario):
     def summarize(graph):
@@ -184,6 +190,7 @@ def test_the_compiled_graph_has_the_edges_of_the_plain_one(scenario):
     assert summarize(ExploredGraph(number_states(model, Limits(), None))) == summarize(StateGraph(model, Limits()))
 
 
+@pytest.mark.long
 def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover(monkeypatch):
     settings = {"workload": "replicaset", "fault": "crash", "replicas": 2, "delays": 0}
     assert check_goal(load_model_factory("failover")(**settings), BOUND) == Outcome()
@@ -232,6 +239,7 @@ def test_the_convergence_of_a_released_stateful_set_with_stale_claims_is_a_hazar
     assert explore("scripted-stale-claim", ["fixed=true"], Limits(), how).details["properties"][CONVERGE] == "holds"
 
 
+@pytest.mark.long
 def test_a_controller_without_expectations_does_not_refine_the_specification():
     result = explore_cluster("replica-set-crash", "own_writes_not_awaited")
     assert "expects" in result.details["refines"]["replica_set"]["refused_by"]

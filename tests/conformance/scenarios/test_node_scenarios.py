@@ -67,6 +67,7 @@ def test_bugs_and_left_out_properties_of_a_file_count(tmp_path: Path, node: str)
     assert (left_out.verdict, left_out.details["as_expected"]) == (Verdict.HOLDS, True)
 
 
+@pytest.mark.long
 def test_the_expected_outcome_of_a_file_counts(tmp_path: Path, node: str) -> None:
     expected = RAFT.replace("holds", "violated\nproperty: commit_index_never_falls").replace("bugs", "faults")
     assert explore(written(tmp_path, expected), (), Limits(), How(node=node)).details["as_expected"]
@@ -74,6 +75,7 @@ def test_the_expected_outcome_of_a_file_counts(tmp_path: Path, node: str) -> Non
     assert not result.details["as_expected"]
 
 
+@pytest.mark.long
 def test_pinned_counts_of_a_file_count(tmp_path: Path, node: str) -> None:
     pinned = CLUSTER + "distinct: [{size: {}, states: 7}, {size: {proposals: 1}, states: 8}]\n"
     result = explore(written(tmp_path, pinned), (), Limits(), How(node=node))
@@ -141,6 +143,7 @@ def test_counted_heartbeats_do_not_make_a_sound_node_stuck(tmp_path: Path, node:
     assert replay(run, Limits(), f"{node} STUCK").verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 def test_a_cluster_of_the_reference_does_all_that_the_file_allows(tmp_path: Path) -> None:
     """The reference offers only events that its options allow."""
     result = explore(

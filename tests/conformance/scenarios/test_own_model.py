@@ -73,11 +73,13 @@ def test_it_is_explored_like_one_that_ships(how: How) -> None:
     assert (broken.verdict, broken.property, broken.details["steps"]) == (Verdict.VIOLATED, "exclusive", 7)
 
 
+@pytest.mark.long
 def test_the_examples_that_ship_can_be_opened_as_files() -> None:
     result = explored(ROOT / "conformance/systems/examples/two_phase_commit.py", "managers=5")
     assert (result.verdict, result.details["distinct"]) == (Verdict.HOLDS, 8832)
 
 
+@pytest.mark.long
 def test_a_counterexample_happens_again_with_the_file_only(tmp_path: Path) -> None:
     run = str(explored(LOCK, "expires=true").details["counterexample"])
     assert replay(run, Limits(), model=str(LOCK)).verdict is Verdict.HOLDS
@@ -104,6 +106,7 @@ def _every_step_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(known_steps, "WORTH_KEEPING", 1)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("_every_step_is_kept")
 def test_kept_steps_are_those_of_the_file_as_it_is_now(tmp_path: Path) -> None:
     rules = tmp_path / "rules.py"

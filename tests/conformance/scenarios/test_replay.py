@@ -59,6 +59,7 @@ def test_what_ships_happens_again(path: Path) -> None:
     assert result.details == {"events": events, "line": None, "steps": None, "evidence": []} | verdicts
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 9))
 def test_varied_runs_happen_again(tmp_path: Path, seed: int) -> None:
     plan, out = draw_plan(seed, 700), str(tmp_path / "run.ndjson")
@@ -161,6 +162,7 @@ def test_another_implementation_is_found(tmp_path: Path) -> None:
     assert written(tmp_path, [header(options=mended), *bad[1:]]).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.long
 def test_another_way_is_found(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
     head, *events = counterexample("raft-vote-granted-twice").read_bytes().splitlines()
     options = json.loads(head)["options"]
@@ -194,6 +196,7 @@ def test_wording_makes_no_difference(tmp_path: Path, counterexample: Callable[[s
     assert edited(tmp_path, counterexample(name), lambda *_: None).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "name", ["etcd-answered-before-sync", "lease-expired-renewed", "watch-event-duplicated", *NOT_SAFETY[1:]]
 )
@@ -394,6 +397,7 @@ class Impatient(Limits):
             raise LimitReached("memory limit reached")
 
 
+@pytest.mark.long
 def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None:
     out = str(tmp_path / "run.ndjson")
     simulate("raft", events=6000, out=out)

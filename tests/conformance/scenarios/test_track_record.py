@@ -148,6 +148,7 @@ def test_each_specification_with_a_mapping_rejects_a_documented_bug() -> None:
     assert MAPS.keys() - {spec for each in bugs.load_bugs().values() for spec in each.bug.refused_by} == set()
 
 
+@pytest.mark.long
 def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
     judged: list[Refinement] = []
 

@@ -27,6 +27,7 @@ def test_a_sample_has_traces_of_every_component():
     assert components == ["apiserver", "controllers", "etcd", "raft", "scheduler"]
 
 
+@pytest.mark.long
 def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "etcd").mkdir()
     shutil.copy(REAL / "etcd/a04-txn.ndjson.gz", tmp_path / "etcd")

@@ -285,6 +285,7 @@ def test_the_size_of_a_secret_makes_the_verdict_unknown(server):
     assert server.check().verdict == "unknown"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("keeps_values", [False, True])
 def test_the_verdict_on_a_command_does_not_depend_on_hidden_values(tmp_path, keeps_values):
     pytest.importorskip("uvicorn")
@@ -300,6 +301,7 @@ def test_the_verdict_on_a_command_does_not_depend_on_hidden_values(tmp_path, kee
     assert check_file(str(run), None, Limits()).verdict == ("holds" if keeps_values else "unknown")
 
 
+@pytest.mark.long
 def test_the_library_hides_values_too(tmp_path):
     pytest.importorskip("uvicorn")
     with kubeproof.serve(nodes=0, out=tmp_path / "run") as cluster:

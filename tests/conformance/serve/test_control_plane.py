@@ -46,6 +46,7 @@ def test_leases_are_renewed() -> None:
     assert lease["spec"]["renewTime"] == "2026-01-01T00:00:20.000000Z"
 
 
+@pytest.mark.long
 def test_deployment() -> None:
     cluster = Cluster()
     cluster.deploy(replicas=3)
@@ -149,6 +150,7 @@ def test_load_balancer() -> None:
     assert len(cluster.items(services)) == 1, "that of the API server"
 
 
+@pytest.mark.long
 def test_namespace_deletion() -> None:
     cluster = Cluster()
     cluster.do("POST", "/api/v1/namespaces", {"metadata": {"name": "x"}})
@@ -240,12 +242,14 @@ def run_of_rollout() -> bytes:
     return cluster.run.getvalue()
 
 
+@pytest.mark.long
 def test_the_rules_check_a_run(tmp_path: Path) -> None:
     result = checked(tmp_path / "run", run_of_rollout())
     assert result.verdict is Verdict.HOLDS
     assert {"same_answers", "surge_is_kept", "replicas_not_exceeded", "capacity_is_kept"} <= {*result.details["properties"]}
 
 
+@pytest.mark.long
 def test_a_controller_with_a_mistake_violates_a_rule(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Rollout, "max_surge", 3)
     run = run_of_rollout()
@@ -257,6 +261,7 @@ def test_a_controller_with_a_mistake_violates_a_rule(tmp_path: Path, monkeypatch
     assert json.loads(run.splitlines()[result.details["line"] - 1])["args"]["path"] == REPLICA_SETS
 
 
+@pytest.mark.long
 def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) -> None:
     cluster = Cluster()
     cluster.deploy(replicas=3)
@@ -270,6 +275,7 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) 
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=60).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 def test_a_rule_that_fails_on_a_valid_object_is_an_internal_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rule = load_all_rules()["surge_is_kept"]
     monkeypatch.setitem(load_all_rules(), rule.id, rule._replace(holds=lambda write, _: write.creates or write.value["absent"]))

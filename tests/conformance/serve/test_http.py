@@ -59,6 +59,7 @@ def test_bad_bodies(server: Server, client: HTTPSConnection, body: bytes, media_
     assert server.send(client, "GET", MAPS) == before
 
 
+@pytest.mark.long
 def test_yaml(server: Server, client: HTTPSConnection) -> None:
     body = b"metadata:\n  name: yaml\ndata:\n  time: 12:30\n"
     code, answer = server.send(client, "POST", MAPS, body, "application/yaml")

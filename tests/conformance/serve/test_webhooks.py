@@ -70,6 +70,7 @@ def story(tmp_path_factory):
     return seen, folder / "run.ndjson"
 
 
+@pytest.mark.long
 def test_the_pod_of_a_controller_passes_a_webhook_that_calls_the_server_back(story):
     assert story[0]["pod"]["metadata"]["labels"] == {"a": "b", "code": "200"}
 

@@ -21,6 +21,7 @@ def pod(number: int, random: Random) -> Object:
     return {"metadata": metadata, "spec": {"nodeName": random.choice(["", "node-1"])}}
 
 
+@pytest.mark.long
 def test_an_index_is_the_same_as_a_search() -> None:
     random, view, seen = Random(1), View(), {}
     for step in range(400):

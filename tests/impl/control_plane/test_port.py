@@ -35,6 +35,7 @@ def ask(cluster: Cluster, master: int, request: Request, seconds: float = 1) -> 
     return response
 
 
+@pytest.mark.long
 def test_a_write_at_one_server_is_seen_by_a_watch_at_another(cluster: Cluster) -> None:
     watch = ask(cluster, 1, Request.to("GET", f"{MAPS}?watch=1")).body
     assert ask(cluster, 0, create(MAPS, {"metadata": {"name": "a"}})).code == 201
@@ -43,10 +44,12 @@ def test_a_write_at_one_server_is_seen_by_a_watch_at_another(cluster: Cluster) -
     assert not watch.has_ended
 
 
+@pytest.mark.long
 def test_a_rejected_watch_has_a_response(cluster: Cluster) -> None:
     assert ask(cluster, 0, Request.to("GET", "/api/v1/nothing?watch=1")).code == 404
 
 
+@pytest.mark.long
 def test_clients_notice_the_end_of_a_server(cluster: Cluster) -> None:
     watch = ask(cluster, 0, Request.to("GET", f"{MAPS}?watch=1")).body
     cluster.servers[0].crash()
@@ -55,11 +58,13 @@ def test_clients_notice_the_end_of_a_server(cluster: Cluster) -> None:
     assert watch.has_ended
 
 
+@pytest.mark.long
 def test_a_machine_that_is_off_does_not_answer(cluster: Cluster) -> None:
     cluster.ports[0].crash()
     assert ask(cluster, 0, Request.to("GET", MAPS), seconds=0) == NO_ANSWER
 
 
+@pytest.mark.long
 def test_requests_wait_for_a_server_that_is_paused(cluster: Cluster) -> None:
     responses: list[Response] = []
     cluster.servers[0].pause()
@@ -71,6 +76,7 @@ def test_requests_wait_for_a_server_that_is_paused(cluster: Cluster) -> None:
     assert [each.code for each in responses] == [200]
 
 
+@pytest.mark.long
 def test_a_server_may_see_changes_late(cluster: Cluster) -> None:
     cluster.servers[1].behind_s = 3.0
     watch = ask(cluster, 1, Request.to("GET", f"{MAPS}?watch=1")).body

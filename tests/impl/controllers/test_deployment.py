@@ -28,6 +28,7 @@ def sizes(bench: Bench) -> dict[str, int]:
     return {each["spec"]["template"]["spec"]["containers"][0]["image"]: each["spec"]["replicas"] for each in found}
 
 
+@pytest.mark.long
 def test_rolls_to_a_new_template() -> None:
     bench = deployed(replicas=3)
     bench.patch("Deployment", "web", new_image("app:2"))
@@ -59,6 +60,7 @@ def test_keeps_its_limits(replicas: int, surge: int | str, unavailable: int | st
     assert sizes(bench) == {"app:1": old, "unready:2": new}
 
 
+@pytest.mark.long
 def test_replaces_broken_pods_first() -> None:
     bench = deployed(replicas=4)
     bench.patch("Deployment", "web", new_image("unready:2"))

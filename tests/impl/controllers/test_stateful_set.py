@@ -81,6 +81,7 @@ def test_replaces_ended_pods() -> None:
     assert bench.get("Pod", "db-1")["metadata"]["uid"] != uid
 
 
+@pytest.mark.long
 def test_updates_down_to_the_partition() -> None:
     bench = running(replicas=4, updateStrategy={"type": "RollingUpdate", "rollingUpdate": {"partition": 2}})
     bench.writes()

@@ -173,6 +173,7 @@ def test_steps_are_total_and_time_adds_up() -> None:
             assert any(elector.step(state, due) for due in (Signal.RETRY, Signal.DEADLINE_EXCEEDED, Signal.REQUEST_FAILED))
 
 
+@pytest.mark.long
 def test_the_same_seed_is_the_same_walk() -> None:
     one, two = Walk(7), Walk(7)
     assert [dict(w.states) for w in one.steps(300)] == [dict(w.states) for w in two.steps(300)]

@@ -63,6 +63,7 @@ def test_what_is_read_is_what_is_written(entry: InternalRaftRequest, data: st.Da
     assert encode(value) == edited
 
 
+@pytest.mark.long
 @given(st.binary(max_size=40))
 def test_anything_is_read_or_refused(data: bytes) -> None:
     try:

@@ -81,6 +81,7 @@ def content(member: Member) -> object:
     return hash_kv(member.server.kv.store), [lease.id for lease in member.server.kv.lessor.leases()]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("snapshot_count", [2, 10_000])
 @pytest.mark.parametrize("commit_after", [None, 5, 12])
 def test_a_crash_at_any_step_loses_nothing_that_was_answered(snapshot_count: int, commit_after: int | None) -> None:

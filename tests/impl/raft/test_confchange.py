@@ -183,6 +183,7 @@ V2 = st.builds(
 V1 = st.builds(ConfChange, TYPES, UINT64, st.binary(max_size=200), UINT64)
 
 
+@pytest.mark.long
 @given(V1 | V2)
 def test_encoding_round_trips(change: ConfChange | ConfChangeV2) -> None:
     assert decode_conf_change(*encode_conf_change(change)) == change
@@ -229,6 +230,7 @@ def test_malformed_bytes_are_refused(data: str) -> None:
         decode_conf_change(EntryType.EntryConfChangeV2, bytes.fromhex(data))
 
 
+@pytest.mark.long
 @given(st.binary(max_size=60), st.sampled_from(EntryType))
 def test_any_bytes_are_a_change_or_refused(data: bytes, entry_type: EntryType) -> None:
     try:

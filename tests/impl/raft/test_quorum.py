@@ -60,6 +60,7 @@ def test_vote_result_is_what_no_later_vote_can_change(config: MajorityConfig, vo
     assert config.vote_result(votes) == outcome_by_definition(config, votes)
 
 
+@pytest.mark.long
 @given(CONFIGS, CONFIGS, VOTES)
 def test_joint_vote_needs_both_halves_and_one_can_lose_it(
     incoming: MajorityConfig, outgoing: MajorityConfig, votes: dict[int, bool]

@@ -252,6 +252,7 @@ def drive(progress: Progress, operation: tuple[str, int, int]) -> None:
         progress.become_snapshot(one)
 
 
+@pytest.mark.long
 @given(st.lists(OPERATIONS))
 def test_progress_invariants(operations: list[tuple[str, int, int]]) -> None:
     """Match stays below next and never falls; export and restore lose nothing."""

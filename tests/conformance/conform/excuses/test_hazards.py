@@ -54,6 +54,7 @@ def decide_test(recording, forbidden=frozenset(), **expected):
     return campaign, entry
 
 
+@pytest.mark.long
 def test_each_hazard_has_a_case():
     assert {hazard for case in CASES for hazard in list_hazards(case)} == {*ALL}
 
@@ -121,6 +122,7 @@ def test_a_hazard_fails_a_test_only_if_it_is_forbidden():
     assert collect_violated(entry.failure.findings) == {"replica_set"}
 
 
+@pytest.mark.long
 def test_the_hazard_of_a_user_needs_only_its_condition():
     recording = Recording.load("replicaset.freeze")
     observe_all(recording)
@@ -129,6 +131,7 @@ def test_the_hazard_of_a_user_needs_only_its_condition():
     assert collect_violated(entry.failure.findings) == {"replica_set"}
 
 
+@pytest.mark.long
 def test_a_wrong_write_in_a_starved_run_is_a_gap():
     recording = Recording.load("replicaset.freeze")
     recording.ending = Ending("exit", 2, "leaderelection lost")

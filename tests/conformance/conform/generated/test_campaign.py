@@ -51,6 +51,7 @@ def planted():
         function.__code__ = code
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("family", FAMILIES)
 def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, family):
     run = runner.run(GeneratedPlan(1, 1, family, load_families()[family].nodes[0]), 20)
@@ -110,6 +111,7 @@ def test_what_the_baseline_does_too_neither_fails_nor_holds(planted):
     assert result.details.not_judged["replicas_are_reached"] == "the baseline violates it too"
 
 
+@pytest.mark.long
 def test_a_limit_rules_out_holds():
     assert check_generated(MANAGER, ONE_QUOTA, Options(), expire_after(checks=1)).verdict is Verdict.UNKNOWN
 

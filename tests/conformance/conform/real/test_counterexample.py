@@ -32,6 +32,7 @@ def test_a_component_need_not_end_its_sync_with_a_status_that_conflicts(tmp_path
     assert [request.code for request in last.writes] == [201]
 
 
+@pytest.mark.long
 def test_etcd_has_several_members_only_if_some_are_lost(tmp_path):
     assert read(tmp_path, find_lines("outage", "fault=machine", "masters=2")).members == 2
     assert read(tmp_path, find_overcommitment()).members == 1

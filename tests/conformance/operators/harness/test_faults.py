@@ -48,6 +48,7 @@ def test_an_interrupted_pass_is_never_finished(fault: Fault, left: list[str]) ->
     assert [each.text for each in record.timeline if each.kind == "process"] == ["the operator starts", *restarts]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "fault", [at("lag", "a-*"), at("lose-response", "a-*"), Fault("hold", 1, resource="configmaps", span=2)], ids=str
 )
@@ -57,6 +58,7 @@ def test_a_stale_cache_makes_duplicates(fault: Fault) -> None:
     assert len(written(record)) > (2, 3)[record.ending.step - 1]
 
 
+@pytest.mark.long
 def test_a_violated_invariant_ends_the_record_with_its_write() -> None:
     record = run(operator(), judge=Counts([2], most=1))
     assert (record.ending.reason, record.ending.invariants) == ("invariant", ("few_maps",))
@@ -76,6 +78,7 @@ def test_a_held_deletion_is_observed_later() -> None:
     assert record.ending.reason == "completed"
 
 
+@pytest.mark.long
 def test_two_unobserved_steps_have_one_state() -> None:
     record = run(operator(steps=[CREATE, GROW]), Fault("down", 1, span=2), judge=Counts([2, 3]))
     assert (record.ending.reason, record.states[1]) == ("completed", None)
@@ -149,12 +152,14 @@ def test_a_late_write_arrives_although_two_replicas_cannot_run(shared: str, tmp_
     assert "replica 2 starts" in [each.text for each in record.timeline]
 
 
+@pytest.mark.long
 def test_an_exit_after_an_error() -> None:
     ending = run(operator("panics"), at("reject", "a-1"), judge=Counts([2])).ending
     assert ending.reason == "exit"
     assert ending.message == "the operator exited with code 7; its last output: POST failed: etcdserver: leader changed"
 
 
+@pytest.mark.long
 def test_a_fault_whose_point_does_not_come() -> None:
     record = run(operator(), at("kill-before", "a-3"), judge=Counts([2]))
     assert (record.ending.reason, record.reached) == ("completed", (None,))
@@ -180,6 +185,7 @@ def test_points_of_invented_names_have_no_name() -> None:
         assert harness.run(OperatorTest((fault,), startup=STARTUP), Counts([2])).reached == (3,)
 
 
+@pytest.mark.long
 def test_the_faults_of_an_operator() -> None:
     tested = operator("elect", steps=[CREATE, DELETE])
     record = run(tested, judge=Counts([2, 0]))

@@ -73,6 +73,7 @@ def pods(state: Any) -> list[Any]:
     return [value for key, value in state.items() if key.resource == "pods"]
 
 
+@pytest.mark.long
 def test_writes_have_their_actors() -> None:
     record = run(operator(steps=[CREATE, GROW._replace(verb="apply"), DELETE]), startup=frozenset())
     assert history(record) == [
@@ -216,6 +217,7 @@ def test_a_conversion_webhook_that_nothing_serves_is_named() -> None:
     assert [webhook.name for webhook in record.unserved_webhooks] == [WIDGETS]
 
 
+@pytest.mark.long
 def test_a_webhook_that_it_does_not_serve_is_named() -> None:
     record = run(operator(setup=[WEBHOOKS]), judge=Counts([2]))
     assert (maps(record.states[1]), record.webhook_calls) == (["a-1", "a-2"], 0)

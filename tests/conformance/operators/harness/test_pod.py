@@ -95,6 +95,7 @@ def fake():
         listener.shutdown(socket.SHUT_RDWR)
 
 
+@pytest.mark.long
 @needs_namespaces
 def test_it_has_the_files_and_names_of_a_pod():
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "a", "namespace": "kube-system"}}
@@ -121,6 +122,7 @@ def test_a_server_on_this_machine_is_reached_only_if_it_is_named(fake):
     assert printed(script, network="host") == ["fake"]
 
 
+@pytest.mark.long
 @needs_namespaces
 def test_a_proxy_of_the_caller_is_no_way_out(fake, monkeypatch):
     monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{fake}")
@@ -143,6 +145,7 @@ print(dial("any", 81), dial("db-2.all", 5432))
     assert lines == ["db-1 db-0 2", "db-1", "db-0 cache fake", "ConnectionRefusedError gaierror"]
 
 
+@pytest.mark.long
 @needs_namespaces
 def test_a_stub_that_exits_is_reported():
     with pytest.raises(InvalidInput, match="for db exited with code 3; its last output: no licence"):

@@ -47,11 +47,13 @@ def with_argument(text: str) -> list[psutil.Process]:
     return [each for each in psutil.process_iter(["cmdline"]) if text in (each.info["cmdline"] or ())]
 
 
+@pytest.mark.long
 def test_a_command_that_does_not_exist() -> None:
     with pytest.raises(InvalidInput, match="cannot run the command: No such file"):
         run(operator(command=("./no-such-operator",)))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("script", "message"),
     [
@@ -77,6 +79,7 @@ def test_an_operator_that_is_never_idle(script: str, monkeypatch: pytest.MonkeyP
     assert len(record.timeline) < 1000
 
 
+@pytest.mark.long
 def test_it_knows_no_other_cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     for name in ("KUBECONFIG", "KUBE_CONFIG", "KUBERNETES_SERVICE_HOST", "KUBERNETES_MASTER", "HOME"):
         monkeypatch.setenv(name, str(tmp_path / "foreign"))
@@ -105,6 +108,7 @@ def test_its_ports_are_recorded() -> None:
     assert ([address for address, _ in record.listeners], record.fixed_ports) == (["127.0.0.1"], ())
 
 
+@pytest.mark.long
 def test_children_and_daemons_end_with_the_test(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(deployment, "CONNECT_S", 0)
     started = tmp_path / "started"

@@ -41,6 +41,7 @@ def test_a_failed_read_is_taken_for_absence(has_bug: bool) -> None:
     assert (first != second) == has_bug
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_the_next_step_lands_within_a_reconcile(has_bug: bool) -> None:
     tested = operator("careful", *["rereads"] * has_bug, steps=[CREATE, GROW])
@@ -50,6 +51,7 @@ def test_the_next_step_lands_within_a_reconcile(has_bug: bool) -> None:
     assert ("a-3" not in maps(record.states[2])) == has_bug
 
 
+@pytest.mark.long
 def test_a_step_that_comes_too_early_is_taken_in_its_turn() -> None:
     child = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a-1"}, "data": {"a": "b"}}
     tested = operator(steps=[CREATE, Step("patch", child)])
@@ -58,6 +60,7 @@ def test_a_step_that_comes_too_early_is_taken_in_its_turn() -> None:
     assert {write.step for write in record.writes if write.actor == OPERATOR} == {1}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_another_party_causes_a_conflict(has_bug: bool) -> None:
     record = run(operator("careful", *["drops"] * has_bug), before("touch", 1, "update", WIDGETS, "default/a"), judge=Counts([3]))
@@ -83,6 +86,7 @@ def test_held_events_arrive_singly_or_in_one_batch(is_batch: bool) -> None:
     assert any(write.actor == OPERATOR for write in record.writes) != is_batch
 
 
+@pytest.mark.long
 def test_the_races_of_an_operator() -> None:
     tested = operator("careful", steps=[CREATE, GROW])
     with Harness(tested) as harness:

@@ -32,11 +32,13 @@ def test_steps_write_subresources(verb: Any) -> None:
     assert record.states[-1][Key("replicasets.apps", "default", "a")]["spec"]["replicas"] == 1
 
 
+@pytest.mark.long
 def test_a_subresource_must_exist() -> None:
     record = run(operator(steps=[CREATE, Step("patch", WIDGET | STATUS | {"subresource": "status"})]), judge=Counts([2, 2]))
     assert record.ending.message.endswith("Widget has no subresource status; it has none")
 
 
+@pytest.mark.long
 def test_a_step_without_effect_is_noted() -> None:
     steps = [CREATE, CREATE._replace(verb="patch"), Step("patch", WIDGET | STATUS)]
     assert run(operator(steps=steps), judge=Counts([2] * 3)).steps_without_effect == (2,)

@@ -236,6 +236,7 @@ def component(**settings: Any) -> CandidateComponent:
     return system.candidates[0]
 
 
+@pytest.mark.long
 @given(st.integers(2, 6), st.lists(st.booleans(), max_size=60))
 def test_of_k_ticks_a_slow_clock_skips_at_most_one(k: int, wishes: list[bool]) -> None:
     """In any stretch of time it skips no more than the rate allows, rounded up."""

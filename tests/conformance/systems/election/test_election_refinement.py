@@ -152,6 +152,7 @@ def test_what_the_map_does_not_speak_of_is_told(name: str, what: list[str]) -> N
     assert ELECTION.leaves_out(load(name, ()).model()) == what
 
 
+@pytest.mark.long
 def test_all_other_scenarios_are_spoken_of() -> None:
     assert not any(ELECTION.leaves_out(load(name, ()).model()) for name in named("quick") if name not in LEFT_OUT)
 
@@ -176,6 +177,7 @@ def test_a_bug_is_a_step_that_no_action_allows(name: str, expected: tuple[str | 
     assert expected in whys(refine(UNTIMED, *taken(name)))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", HARMLESS)
 def test_what_is_harmless_is_allowed(name: str) -> None:
     assert refine(UNTIMED, *taken(name)).refused == []
@@ -222,6 +224,7 @@ ALONE = {spec.lease_version: ("lease_update", "lease_release"), spec.highest_tok
 """What there is only one of, and the actions of its owner."""
 
 
+@pytest.mark.long
 def test_actions_read_and_change_what_is_their_owners() -> None:
     breaches = set(Locality(OWN, SENT).find_breaches(BY_CANDIDATE))
     owners = {each for each in breaches for symbol, actions in ALONE.items() if symbol.name in each and each.startswith(actions)}
@@ -258,6 +261,7 @@ def a_state(random: Random) -> Structure:
     return Structure.known(SIZES_OF_TIME, relations, values)
 
 
+@pytest.mark.long
 def test_time_passes_for_all_just_as_it_does_for_each() -> None:
     whole, part = spec.election.actions["time_passes"], BY_CANDIDATE.actions["time_passes"]
     (p,), (n, p_of_part) = whole.parameters, part.parameters
@@ -385,6 +389,7 @@ def step_of(
     return next(each for each in taken(FENCED)[1] if isinstance(each[1], component) and where(each))
 
 
+@pytest.mark.long
 def test_a_version_that_nobody_has_made_is_shown() -> None:
     component, before, cause, step = step_of(Lease, lambda each: each[1] == each[3].state and "lease read" in each[3].labels)
     assert isinstance(before, Lease)

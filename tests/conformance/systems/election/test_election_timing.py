@@ -89,6 +89,7 @@ def test_no_lease_makes_up_for_a_release_that_comes_first(lease_duration: int) -
     assert not at_most_one_leads(election.model(lease_duration=lease_duration, **settings))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("lease_duration", [4, 10])
 def test_no_lease_makes_up_for_a_client_without_a_timeout(lease_duration: int) -> None:
     """No deadline runs while a candidate acquires: it may learn that it leads when its lease has expired."""

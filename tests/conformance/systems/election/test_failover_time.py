@@ -92,6 +92,7 @@ def test_a_partition_permits_two_leaders_exactly_if_the_timing_is_not_safe(
         assert (found["partition"].together is None) is (lease > longest)
 
 
+@pytest.mark.long
 def test_default_timing() -> None:
     """With a slow API server a leader was seen to work 17 seconds after its last renewal, with a lease of 15."""
     command = [sys.executable, "-m", "kubeproof", "failover-time", "--json"]

@@ -55,6 +55,7 @@ def test_states_are_whole_members() -> None:
         assert restored == state.member
 
 
+@pytest.mark.long
 def test_a_crash_loses_what_was_not_synced_and_nothing_else() -> None:
     crashes = [(before, step.state) for _, before, _, step in steps() if labels.CRASHED in step.labels]
     assert len(crashes) > 50

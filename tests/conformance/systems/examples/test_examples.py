@@ -23,6 +23,7 @@ def explored(model: Model) -> Exploration:
     return exploration
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("managers", "states"), [(1, 12), (3, 288), (5, 8_832), (7, 296_448)])
 def test_two_phase_commit_has_the_states_that_stateright_counts(managers: int, states: int) -> None:
     exploration = explored(two_phase_commit.model(managers))

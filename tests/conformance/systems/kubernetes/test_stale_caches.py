@@ -51,6 +51,7 @@ def test_a_job_whose_cached_status_lacks_a_success():
     assert find_reasons("job", "scripted", script="stale-job", fixed=True) == set()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "hide", "guards"),
     [
@@ -101,6 +102,7 @@ def test_a_range_that_another_leader_has_assigned(monkeypatch):
     assert find_reasons("cloud", "control-plane", cluster="node-ranges", bugs=bugs) == {"ranges_observed"}
 
 
+@pytest.mark.long
 def test_a_load_balancer_that_is_retried_after_its_finalizer_was_removed(run_script):
     creation = SCRIPTS["balancers"]().actions[0]
     actions = patch(SERVICES, "brief", metadata={"finalizers": None}), Wait(6)

@@ -39,6 +39,7 @@ def reached(taken: tuple[Transition, ...]) -> set[Local]:
     return {step.state for _, _, _, step in taken}
 
 
+@pytest.mark.long
 def test_states_are_whole_members() -> None:
     members = [each for each in reached(steps()) if isinstance(each, Member)]
     assert len(members) > 300
@@ -58,6 +59,7 @@ def test_messages_of_different_kinds_are_different() -> None:
     assert len({Deposed(), Granted()}) == 2
 
 
+@pytest.mark.long
 def test_only_the_leader_of_the_newest_term_appends() -> None:
     """But for what is forwarded, which nothing is here."""
     proposed = [
@@ -126,6 +128,7 @@ class Stubborn(Leases):
         return []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("wrong", "stuck"),
     [

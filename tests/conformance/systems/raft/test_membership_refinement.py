@@ -198,6 +198,7 @@ SENT = {spec.vote_requested, spec.vote_granted, spec.acked, spec.append_sent}
 STATE = {symbol for symbol in spec.membership.symbols if not symbol.rigid and not symbol.ghost}
 
 
+@pytest.mark.long
 def test_actions_read_and_change_own_tuples_and_what_was_sent() -> None:
     assert list(Locality(STATE - SENT, SENT).find_breaches(spec.membership)) == []
 

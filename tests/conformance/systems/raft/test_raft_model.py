@@ -81,6 +81,7 @@ def test_bounds_and_budgets_are_kept() -> None:
     assert exploration.witnessed.keys() == {"elected", "committed"}
 
 
+@pytest.mark.long
 def test_a_prepared_beginning_is_one_of_the_implementation() -> None:
     """Member 1 leads, everybody has applied its entry, the client has heard of it, and the way there is recorded, too."""
     setup = Setup(3, reads=1, slow_writes=2, slow_applies=3, candidates=1, elected=True)
@@ -103,6 +104,7 @@ def check(events: list[raft_events.Event]) -> None:
         checker.take(line, event)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("model", "found", "rejected_as"),
     [

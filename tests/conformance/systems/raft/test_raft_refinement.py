@@ -188,6 +188,7 @@ SENT = {symbol for symbol in spec.raft.symbols if isinstance(symbol, Relation) a
 RAFT_IS_LOCAL = Locality(OWN, SENT)
 
 
+@pytest.mark.long
 def test_actions_read_and_change_own_tuples_and_what_was_sent() -> None:
     assert list(RAFT_IS_LOCAL.find_breaches(spec.raft)) == []
 
@@ -368,6 +369,7 @@ def test_what_the_map_does_not_speak_of_is_invalid(scenario: str, name: str, exp
         explore(scenario, [], Limits(), How(refines=(name,)))
 
 
+@pytest.mark.long
 def test_nothing_to_judge_is_no_pass() -> None:
     with pytest.raises(InvalidInput, match="expected steps that the specification raft covers, found none"):
         refine(RAFT, taken("raft-crash")[0], [])

@@ -309,6 +309,7 @@ def test_a_planted_message_is_shown_by_its_relation_only(message: RaftMessage, s
     require_weight(READS, taken("raft-read-index")[0], telling(FOLLOWER, message), shows)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("role", "message", "expected"), ASKED_FOR_BY_GUARDS.values(), ids=[symbol.name for symbol in ASKED_FOR_BY_GUARDS]
 )

@@ -66,6 +66,7 @@ def test_whoever_crashes_has_no_stream_left_and_says_so() -> None:
         assert not step.state.server.watches
 
 
+@pytest.mark.long
 def test_streams_go_on_through_a_snapshot_and_their_watches_are_behind() -> None:
     restored = [(before, step.state) for _, before, _, step in steps() if labels.SNAPSHOT_RESTORED in step.labels]
     assert len(restored) > 20

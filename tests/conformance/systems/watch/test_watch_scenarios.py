@@ -49,11 +49,13 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, story: list[str]) -> No
     assert list(actions) == []
 
 
+@pytest.mark.long
 def test_a_canceled_watch_silences_progress() -> None:
     result = explore("watch-progress-silenced", (), Limits())
     assert (result.property, result.details["as_expected"]) == ("progress_is_told", True)
 
 
+@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     runs: tuple[dict[str, Any], ...] = (

@@ -110,6 +110,7 @@ def test_a_controller_that_stops_is_missing_a_write(controller, script):
     assert not any(find_omissions(subject, own[-1].release, Store(calls, COMPLETE), own, 0, calls[-1].ended))
 
 
+@pytest.mark.long
 def test_a_namespace_is_finalized_without_rewording_its_conditions():
     calls = deepcopy(record_script("namespaces"))
     for call in calls:

@@ -23,6 +23,7 @@ def find_last(test, **fields):
     return next(line for line in reversed(test.lines) if fields.items() <= line["args"].items())
 
 
+@pytest.mark.long
 def test_a_correct_server_holds_with_comparisons_for_each_guarantee():
     result = check(Races(1, NO_BUGS).play(100).lines)
     assert set(result.properties.values()) == {"holds"}

@@ -298,6 +298,7 @@ def test_lines_without_times(tmp_path):
     assert (result.verdict, "--timestamps" in result.message) == (Verdict.UNKNOWN, True)
 
 
+@pytest.mark.long
 def test_a_trace_after_an_ordinary_log_is_a_trace(tmp_path):
     trace = (Path(__file__).parents[5] / "traces" / "bad-vote-not-stored.ndjson").read_text()
     (tmp_path / "log").write_text(f"{etcd_3_4(BEGIN, '1 became follower at term 1')}\n" * 6000 + trace)

@@ -130,6 +130,7 @@ def test_a_diff_hides_confidential_values(check):
     assert "hunter2" not in repr(write)
 
 
+@pytest.mark.long
 def test_an_unknown_release_excuses_only_what_differs_between_known_ones(check):
     events = json.loads(record_text(1, 20).replace("/v1.36.", "/v1.99."))
     assert check(events).verdict is Verdict.HOLDS
@@ -149,6 +150,7 @@ def test_a_difference_without_consequences_is_unknown(check):
     assert "metadata.annotations.a" in result.message
 
 
+@pytest.mark.long
 def test_a_custom_controller_gets_only_the_rules(check):
     events = record()
     plant_image(events)

@@ -87,6 +87,7 @@ def test_each_form_of_a_log(tmp_path, adopted, data):
     assert sum(adopted) > len(EVENTS) / 3
 
 
+@pytest.mark.long
 def test_text_that_only_looks_like_the_start_of_a_record(tmp_path, adopted):
     records = [{"message": line, "parts": [{}, {"message": ""}] * (number % 3 == 0)} for number, line in enumerate(LINES)]
     assert check_both_ways(save(tmp_path, json.dumps(records))).details["events"] == len(LINES)

@@ -203,6 +203,7 @@ def ports(*names):
     return [{"name": name, "containerPort": 8080 + number} for number, name in enumerate(names)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("replicas", "names", "target", "fails"),
     [
@@ -283,6 +284,7 @@ def test_a_reference_that_is_not_broken(change, old, new, use):
     assert not change([web(**use), old], [web("2", **use), *new])["violations"]
 
 
+@pytest.mark.long
 def test_a_key_that_is_renamed_on_one_side(change):
     use = variable("configMap")
     renamed, renamed_use = plain("ConfigMap", data={"other": "a"}), variable("configMap", key="other")
@@ -291,6 +293,7 @@ def test_a_key_that_is_renamed_on_one_side(change):
     assert ["rollout_ends" in each for each in found] == [True, True, False]
 
 
+@pytest.mark.long
 def test_a_key_of_string_data_is_missing_only_in_an_installation(change):
     old, new = [[web(key, **variable("secret")), plain("Secret", stringData={key: "a"})] for key in ("key", "other")]
     assert [change(old, new, event)["verdict"] for event in ("rollout", "install")] == ["holds", "violated"]

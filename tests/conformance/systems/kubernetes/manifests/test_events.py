@@ -114,6 +114,7 @@ def broken_pod(fails: bool) -> list[Json]:
     return [*b.nodes(3), web, b.budget("web", minAvailable=1), *pods]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("objects", "event", "name"),
     [
@@ -134,22 +135,26 @@ def test_a_failure_and_its_twin(objects: Callable[[bool], list[Json]], event: st
     assert [outcome(objects(fails), event).properties[name] for fails in (True, False)] == ["violated", "holds"]
 
 
+@pytest.mark.long
 def test_each_possible_victim_is_tried() -> None:
     found = outcome(victims(True), "rollout").counterexamples
     assert {each.subject.name for each in found if each.violation.property == "budget_kept"} == {"a", "b"}
 
 
+@pytest.mark.long
 def test_a_stale_scheduler_breaks_a_spread_constraint() -> None:
     verdicts = [outcome(stale_scheduler(True), event).properties["spread_kept"] for event in ("rollout", "failover")]
     assert verdicts == ["holds", "violated"]
 
 
+@pytest.mark.long
 def test_a_budget_that_is_not_counted_during_a_failover_lets_a_second_pod_go() -> None:
     objects = [*b.nodes(3), b.workload("db", 2, "StatefulSet", pod=b.apart("db")), b.budget("db", maxUnavailable=1)]
     verdicts = [outcome(objects, event).properties["budget_kept"] for event in ("drain+failover", "rollout+drain+failover")]
     assert verdicts == ["holds", "violated"]
 
 
+@pytest.mark.long
 def test_a_stale_successor_updates_a_second_node_of_a_daemon_set() -> None:
     objects = [*b.nodes(3), b.workload("agent", 1, "DaemonSet"), b.budget("agent", minAvailable=2)]
     found = [outcome(objects, event).counterexamples for event in ("rollout", "failover")]
@@ -173,6 +178,7 @@ def test_given_volumes_keep_pods_on_their_nodes() -> None:
     assert [outcome(*each).properties["pods_placed"] for each in cases] == ["holds", "violated", "violated"]
 
 
+@pytest.mark.long
 def test_the_change_from_a_deployed_version() -> None:
     old = (*b.nodes(2, cpu=2), b.workload("web", 1, cpu=1))
     problems = [Problem((*b.nodes(2, cpu=2), b.workload("web", 1, cpu=cpu)), old) for cpu in (2, 3)]
@@ -204,6 +210,7 @@ def test_invariants_hold_always_or_at_rest() -> None:
     assert [found[each.name] for each in invariants] == ["violated", "holds", "holds"]
 
 
+@pytest.mark.long
 def test_an_unfinished_search_is_unknown_except_for_what_walks_find() -> None:
     problem = Problem((*b.nodes(6), b.workload("web", 16), b.service("web")))
     (found,) = explore(problem, ["upgrade"], effort=12_000, reductions=ALL._replace(bounds=False)).outcomes
@@ -271,6 +278,7 @@ def test_a_step_that_is_not_possible_does_not_replay() -> None:
         walk(Problem(tuple(dump(True))), "drain", found.group, [found.steps[0].key], "available", found.subject)
 
 
+@pytest.mark.long
 def test_other_processes_find_the_same() -> None:
     problem = Problem((*dump(True), b.workload("db", 2, "StatefulSet")))
     results = [explore(problem, ["drain"], executor=make_local_executor(count)).outcomes[0] for count in (1, 2)]

@@ -70,6 +70,7 @@ def test_each_hazard_has_a_fix(hazard, fix):
     assert fix in explain(OBJECTS, "install", hazard, forbidden=(hazard,))[1][0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("hazard", "handler"), [("no_readiness_probe", PROBE), ("no_pre_stop", PRE_STOP)])
 def test_the_patch_of_a_container_has_only_its_name_and_the_handler(tmp_path, hazard, handler):
     [result] = explored(tmp_path, [web({}, SERVING), service("web")], "--event", "install", "--forbid", hazard)

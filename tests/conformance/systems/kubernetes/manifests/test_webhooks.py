@@ -56,6 +56,7 @@ def test_each_request_is_matched_by_itself(operation, resource, event, expected)
     assert check([*GATE, webhook("gate", operation, resource)], event) == expected
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("strategy", "operation", "resource"),
     [
@@ -70,6 +71,7 @@ def test_a_webhook_that_stops_first_blocks_its_own_rollout(strategy, operation, 
     assert not check([*objects, webhook("gate", operation, "statefulsets")], "rollout")
 
 
+@pytest.mark.long
 def test_a_broken_webhook_rejects_its_own_rollback():
     objects = [*b.nodes(2, 1), b.workload("gate", 1, strategy=b.rolling(0, 1)), service("gate")]
     assert "rollout_ends" in check([*objects, webhook("gate", "UPDATE", "deployments")], "bad_rollout,undo")
@@ -84,6 +86,7 @@ def test_a_drain_waits_for_the_webhook_that_it_has_evicted():
     assert "waits for a ready pod of Service gate" in said
 
 
+@pytest.mark.long
 def test_clients_are_explored_with_the_webhook_and_apart_from_each_other():
     objects = [
         *GATE,

@@ -73,6 +73,7 @@ def test_default_bounds_let_two_schedulers_overcommit_a_node() -> None:
     assert count_dropped_steps(narrow)["lag"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("every_order", [False, True])
 def test_the_lag_is_reported_until_it_restricts_nothing(every_order: bool) -> None:
     settings = {"masters": 1, "nodes": 1, "fault": "none", "every_order": every_order}

@@ -50,6 +50,7 @@ def test_a_controller_skips_a_job_that_it_has_finished_itself():
     assert not explored(workload="job", fault="none", deletions=0).witnessed
 
 
+@pytest.mark.long
 def test_a_requeue_would_keep_a_statefulset_from_staying_short():
     assert not explored(workload="statefulset-claims", fault="none", fixes="retries_stale_claims").witnessed
 
@@ -61,10 +62,12 @@ def test_a_claim_survives_a_crash_unless_the_next_leader_goes_back_in_time():
     assert "deleted_claim" in explored(**settings, bugs=["any_state_at_the_start"]).witnessed
 
 
+@pytest.mark.long
 def test_pods_that_were_requested_earlier_are_no_surplus():
     assert not explored(fault="none", scalings=2, delays=0).witnessed
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("guarantee", "workload", "remedy"),
     [("no_lost_write", "statefulset", "fixes=deletes_with_uid"), ("no_lost_pod", "statefulset-claims", "when_scaled=Retain")],
@@ -80,11 +83,13 @@ def test_what_kubernetes_does_not_guarantee_never_holds(guarantee, workload, rem
     assert explore("failover", [*settings, remedy], Limits()).details["properties"][guarantee] == "holds"
 
 
+@pytest.mark.long
 def test_the_id_of_a_guarantee_forbids_its_hazard():
     result = explore("failover", ["workload=statefulset", "fault=partition"], Limits(), How(forbids=("no_lost_write",)))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "deleted_replacement")
 
 
+@pytest.mark.long
 def test_a_run_has_the_requests_of_users():
     result = explore("failover-exceeded-budget", [], Limits())
     last = json.loads(Path(result.details["counterexample"]).read_text().splitlines()[-1])

@@ -76,6 +76,7 @@ def test_a_lost_machine_stops_the_cluster_only_with_the_quorum(masters: int, etc
     assert ("outage" in explored(fault="machine", masters=masters, etcd=etcd).witnessed) == stops
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("workload", ["replicaset", pytest.param("disruption-budget", marks=pytest.mark.slow)])
 def test_symmetry_changes_no_shortest_path(workload: str) -> None:
     found, plain = (explored(workload=workload, fault="pause", replicas=2, symmetry=each) for each in (True, False))
@@ -169,6 +170,7 @@ def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: 
     assert few < many
 
 
+@pytest.mark.long
 def test_a_kubelet_that_stops_no_pod_is_found_with_shortcuts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kubelet, "stop", lambda known, *_: known)
     with pytest.raises(Broken, match="no_lost_pod"):
@@ -212,10 +214,12 @@ def test_components_need_no_more_than_they_are_shown(settings: dict[str, Any], m
     assert steps() == found
 
 
+@pytest.mark.long
 def test_an_old_backup_does_not_keep_a_workload_from_converging() -> None:
     assert explored(workload="deployment", fault="restore", lag=1).applies == {"no_lost_pod": True}
 
 
+@pytest.mark.long
 def test_the_compiled_search_visits_the_same_states() -> None:
     compiled = Exploration(model(workload="replicaset", fault="pause"), Limits())
     compiled.run()
@@ -287,6 +291,7 @@ def test_more_machines_are_advised_only_if_they_help() -> None:
     assert advice(fault="machine", masters=1, etcd="external").startswith("2 or more ")
 
 
+@pytest.mark.long
 def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
     path = tmp_path / "own.yaml"
     path.write_text("system: failover\noptions: {fault: node, workload: statefulset}\nbugs: [evicted_pods_forgotten]\n")
@@ -294,6 +299,7 @@ def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
     assert re.search(r"steps: containers of pod web-0 run on node-\d and on node-\d\.$", message)
 
 
+@pytest.mark.long
 def test_a_job_observes_the_pod_of_a_lost_response_unless_its_cache_is_stale() -> None:
     settings = {"workload": "job", "fault": "etcd-leader"}
     assert "more_pods" not in explored(**settings, delays=0).witnessed

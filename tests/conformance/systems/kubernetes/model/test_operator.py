@@ -133,6 +133,7 @@ def test_the_user_acts_between_two_reads(order, verdict):
     assert explored(collector(*order), always=[pods_stay], changes=DATABASE, replicas=1, pauses=0).verdict.value == verdict
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("pauses", "verdict"), [(1, "violated"), (0, "holds")])
 def test_another_replica_acts_between_two_reads_of_a_paused_leader(pauses, verdict):
     def reconcile(request):
@@ -153,6 +154,7 @@ def for_a_moment(request):
         request("POST", MAPS, named("done"))
 
 
+@pytest.mark.long
 def test_a_state_between_two_writes_violates_a_rule_but_is_no_recovery():
     assert explored(for_a_moment, always=[lambda objects: not has_pod(objects)], pauses=0).verdict.value == "violated"
     assert explored(for_a_moment, recoverable=[has_pod], pauses=0).details["steps"] == 0

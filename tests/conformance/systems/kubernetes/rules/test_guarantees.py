@@ -49,6 +49,7 @@ def test_a_scenario_forbids_and_expects_a_guarantee_by_any_name():
     assert not scenario.expects(Verdict.VIOLATED, "bound_once")
 
 
+@pytest.mark.long
 def test_a_proof_is_found_by_an_alias():
     [proved] = kubeproof.prove("scheduling", only="bind_once")
     assert (proved.holds, proved.subject) == (True, "scheduling bound_once")

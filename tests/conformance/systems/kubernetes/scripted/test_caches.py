@@ -64,6 +64,7 @@ def test_a_deployment_controller_that_ignores_the_events_of_replica_sets_loses_a
     assert "finish.nothing_to_do" in reasons(UPDATE, deployments=ignore_replica_sets)
 
 
+@pytest.mark.long
 def test_a_deployment_controller_that_does_not_retry_loses_a_wake_up(reasons):
     actions = Fail("PUT", "replicasets"), scale(DEPLOYMENTS, 4)
     assert reasons(*actions) == []
@@ -77,6 +78,7 @@ def test_the_release_gives_a_slot_twice_if_the_template_changes_again_before_its
     assert "grow.own_write_is_observed" in reasons(Delay(["replicasets"]), UPDATE, again)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("specification", "reason"), [("surge", "create_pod.too_few_pods"), ("rolling_update", "create.too_few_pods")]
 )

@@ -173,11 +173,13 @@ def test_only_the_release_of_a_leader_that_still_works_is_rejected() -> None:
     assert refined["actions"]["elector_lose"] > 0
 
 
+@pytest.mark.long
 def test_a_leader_that_keeps_leading_without_a_quorum_is_found(plant: Plant) -> None:
     plant("raft/roles.py", "progress.recent_active = False", "pass")
     assert explore("raft-clocks", (), Limits()).property == "steps_down_in_time"
 
 
+@pytest.mark.long
 def test_a_counterexample_says_who_did_what_and_replays(plant: Plant) -> None:
     plant(*row_of("owned_objects_stay")[2:])
     result = explore("scripted-two-owners", (), Limits())
@@ -197,6 +199,7 @@ def test_a_follower_that_acknowledges_too_much_is_found(plant: Plant) -> None:
     assert explore("follower", (), Limits()).property == "acknowledged_entries_match"
 
 
+@pytest.mark.long
 def test_the_released_stateful_set_that_stays_a_pod_short_leaves_its_queue_with_work():
     stale = load_model_factory("scripted")(script="stale-claim")
     exploration = Exploration(stale, Limits())

@@ -125,6 +125,7 @@ def test_the_reference_sends_all_requests_of_the_release(sent: set[Shape]) -> No
     assert describe(OF_REFERENCE - sent) == []
 
 
+@pytest.mark.long
 def test_the_latest_release_adds_the_requests_of_its_rows() -> None:
     latest = SUPPORTED[-1]
     added = {row.shape for row in read_table(latest) if row not in ROWS}

@@ -83,6 +83,7 @@ def test_a_resync_that_holds_leaves_the_execution_as_it_is(name):
     assert RULE.id in checked[-1].kept
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "actor"),
     [

@@ -42,6 +42,7 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
+@pytest.mark.long
 def test_a_run_is_made_again(run: Path) -> None:
     assert replay(str(run), Limits()).verdict is Verdict.HOLDS
 

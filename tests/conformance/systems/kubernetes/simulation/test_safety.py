@@ -63,6 +63,7 @@ class Observed:
         return [(write.actor, write.is_acknowledged) for write in self.safety.history.list_recent_writes("secrets")]
 
 
+@pytest.mark.long
 def test_a_write_is_unacknowledged_once_its_sender_times_out():
     observed = Observed()
     request = observed.create("first")
@@ -71,6 +72,7 @@ def test_a_write_is_unacknowledged_once_its_sender_times_out():
     assert observed.writes() == [("alice", False), ("alice", True)]
 
 
+@pytest.mark.long
 def test_the_history_continues_after_a_restore():
     observed = Observed()
     observed.create("before")

@@ -148,6 +148,7 @@ def run_edits(run: list[Event]) -> Iterator[tuple[str, int, list[Event]]]:
                 yield "a changed message", at, [replace(event, message=replace(message, index=message.index + 1000))]
 
 
+@pytest.mark.long
 def test_every_impossible_edit_of_a_run_is_detected() -> None:
     run = planned_run(Plan(nodes=3, seed=2, events=250, reads=False, client_ms=25))
     assert holds_by_the_paper(run)

@@ -164,6 +164,7 @@ def test_any_text_is_read_or_refused(text: str) -> None:
     assert [directive.line for directive in directives] == sorted({directive.line for directive in directives})
 
 
+@pytest.mark.long
 @given(st.lists(st.sampled_from(["----", "", "a", " ", "a b=(c,", "\\", "b \\", "# c", "subtest a", "subtest end", "=x"])))
 def test_any_lines_are_read_or_refused(lines: list[str]) -> None:
     try:

@@ -61,6 +61,7 @@ def test_missing_and_surplus_lines_differ(run: Run, expected: str, what: str) ->
     assert what in result.message
 
 
+@pytest.mark.long
 def test_a_very_long_difference_is_not_searched_for_the_shortest_diff(run: Run) -> None:
     result = run("log-level none\n----\n" + "nonsense\n" * 200_000)
     assert (result.verdict, result.details["diff"]) == (Verdict.VIOLATED, None)

@@ -24,6 +24,7 @@ simulate("raft", nodes=5, seed=11, events=6000, faults=ENVIRONMENT_FAULTS, optio
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("asynchronous", [False, True])
 def test_the_same_seed_gives_the_same_run(tmp_path: Path, asynchronous: bool) -> None:
     for name, seed in (("a", 5), ("b", 5), ("c", 6)):
@@ -33,6 +34,7 @@ def test_the_same_seed_gives_the_same_run(tmp_path: Path, asynchronous: bool) ->
     assert first == again != other
 
 
+@pytest.mark.long
 def test_hash_seeds_make_no_difference(tmp_path: Path) -> None:
     digests = []
     for hash_seed in ("0", "4242"):

@@ -23,6 +23,7 @@ def test_the_stored_schema_is_current() -> None:
     assert json.decode(formatted()) == SCHEMA, "run python -m tools.schemas"
 
 
+@pytest.mark.long
 def test_it_is_a_schema() -> None:
     Draft202012Validator.check_schema(run_schema())
 

@@ -39,6 +39,7 @@ def test_it_is_a_map(puts: list[tuple[int, int]], others: list[int]) -> None:
         assert messages.get(key) == oracle.get(key & (2**64 - 1) or 1)
 
 
+@pytest.mark.long
 def test_it_keeps_everything_while_it_grows() -> None:
     random = Random(5)
     messages, oracle = SentMessages(), dict[int, int]()

@@ -62,6 +62,7 @@ def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
         assert int(str(result.details["events"])) == len(with_tla(run)) > 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", TELLING_SEEDS)
 def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
     plan = draw_plan(seed, LONGER)

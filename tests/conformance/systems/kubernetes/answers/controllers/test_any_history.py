@@ -81,6 +81,7 @@ DELETED_IN_BETWEEN = (
 )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_a_bug_leaves_another_state(has_bug: bool) -> None:
     """Nobody misses the owner of a ReplicaSet that was deleted while no controller ran (k/k#109748)."""

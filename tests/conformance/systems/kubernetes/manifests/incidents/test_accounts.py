@@ -49,6 +49,7 @@ def test_an_acceptance_must_fit(check, difference, verdict):
     assert result.properties.get("drain_ends") != "holds"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("other", "title"), [(make_stuck("cart"), "Deployment cart"), (make_stuck("web", "b"), "Deployment b/web")]
 )

@@ -35,6 +35,7 @@ def test_only_new_violations_fail_and_the_others_are_listed(change):
     assert objects(change(old, new, "--event", "drain")[0]) == [["Deployment a", "Deployment b", "Deployment c"], []]
 
 
+@pytest.mark.long
 def test_an_unchanged_workload_is_not_searched_again(change, monkeypatch):
     monkeypatch.delattr(inherited, "explore")
     [result] = change([*stuck("a"), *stuck("b", 2)], [*stuck("a"), *stuck("b", 2, cpu=1)], "--event", "drain", "--only-new")
@@ -47,6 +48,7 @@ def test_a_new_budget_changes_an_unchanged_workload(change):
     assert objects(result) == [["Deployment a"], []]
 
 
+@pytest.mark.long
 def test_what_is_undecided_in_the_deployed_version_is_neither_new_nor_excused(change, monkeypatch):
     monkeypatch.setattr(inherited, "explore", lambda *arguments, **options: explore(*arguments, **options | {"effort": 1}))
     [result] = change(stuck("a"), stuck("a", cpu=1), "--event", "drain", "--only-new")
@@ -54,6 +56,7 @@ def test_what_is_undecided_in_the_deployed_version_is_neither_new_nor_excused(ch
     assert "may not be new" in result["message"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("name", "verdict"), [("http", "holds"), ("web", "violated")])
 def test_a_known_outage_does_not_excuse_a_broken_port(change, name, verdict):
     old, new = web("1", ports=ports("http")), web("2", ports=ports(name))

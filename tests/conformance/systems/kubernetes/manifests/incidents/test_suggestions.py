@@ -125,6 +125,7 @@ def test_an_autoscaler_gets_the_smallest_minimum(tmp_path):
     assert patch["spec"] == {"minReplicas": 2}
 
 
+@pytest.mark.long
 def test_a_zonal_volume_gets_a_node_to_move_to(tmp_path):
     objects = [workload(replicas=1, kind="StatefulSet", spec={"volumeClaimTemplates": [CLAIM]})]
     [result] = explored(tmp_path, objects, "--event", "drain")
