@@ -11,6 +11,7 @@ import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from hashlib import file_digest, sha256
 from pathlib import Path
 from typing import Any, Generic, TypeVar
@@ -29,6 +30,7 @@ FILES_MAX = 16
 T = TypeVar("T")
 
 
+@cache
 def hash_program(folders: tuple[str, ...] = PARTS) -> str:
     """Return a digest of kubeproof's files, since another version may have other results."""
     digest = sha256()
